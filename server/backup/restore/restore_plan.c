@@ -244,6 +244,28 @@ static void check_restrictions(struct restore_plan *p)
     intmap_done(&checked);
 }
 
+/* `here` gets the privileges of `saved`. With BYPASSRLS, it would see rows that were hidden. */
+static void check_bypass(struct restore_plan *p, const struct cat_object *saved,
+                         const struct cat_object *here)
+{
+    /* If it is the same role, it has been changed on purpose. A superuser gains nothing. */
+    bool is_same_role = p->request->is_same_cluster && here->oid == saved->oid;
+    bool could_bypass = saved->role->bypass_rls || saved->role->superuser;
+    if (is_same_role || could_bypass || !here->role->bypass_rls || here->role->superuser)
+        return;
+
+    const struct cat_object *obj;
+    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
+        if (obj->relation && obj->relation->row_security) {
+            restore_plan_lose(p,
+                              "the effect of row security, as on \"%s\", on role \"%s\", which "
+                              "has BYPASSRLS here",
+                              obj->name, here->name);
+            return;
+        }
+    }
+}
+
 void restore_plan_add_roles(struct restore_plan *p)
 {
     struct cat_object *obj;
@@ -261,6 +283,9 @@ void restore_plan_add_roles(struct restore_plan *p)
             continue;
         const struct cat_object *here = restore_plan_find_role(p, obj->oid);
         const struct cat_object *user = intmap_get(&named, obj->oid);
+        if (user && here)
+            check_bypass(p, obj, here);
+
         if (!user) { /* It can still own large objects. */
             cat_numbers_put(&p->numbers, obj->oid, here ? here->oid : OID_ROLE_CAIRN);
         } else if (here ||

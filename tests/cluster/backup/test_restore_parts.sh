@@ -77,7 +77,9 @@ check 'its default privileges' t "$(ask shop "SET ROLE keeper; CREATE TABLE t ()
 ends 5 'policy "first" on role "temp", which is not a member of "limited"' restore "$DIR/guarded" --database guarded --as guarded
 ask cairn 'CREATE ROLE limited; CREATE ROLE temp'
 ends 5 'policy "first" on role "temp"' restore "$DIR/guarded" --database guarded --as guarded
-ask cairn 'GRANT limited TO temp'
+ask cairn 'GRANT limited TO temp; ALTER ROLE temp BYPASSRLS'
+ends 5 'on role "temp", which has BYPASSRLS here' restore "$DIR/guarded" --database guarded --as guarded
+ask cairn 'ALTER ROLE temp NOBYPASSRLS'
 ends 0 'restored database' restore "$DIR/guarded" --database guarded --as guarded
 check 'the restrictive policy applies' 1 "$(ask guarded 'SET ROLE temp; SELECT count(*) FROM t')"
 end_rounds
