@@ -192,9 +192,17 @@ static enum ctl_exit keep_options(const struct view *v, PGconn *conn, struct buf
     if (status)
         return status;
 
-    if (!is_same_destination(earlier.values[SCHEDULE_TO], v->arguments.operands[0]))
-        earlier = (struct backup_schedule){};
-    return read_schedule(&v->arguments, &earlier, text);
+    if (is_same_destination(earlier.values[SCHEDULE_TO], v->arguments.operands[0]))
+        return read_schedule(&v->arguments, &earlier, text);
+
+    /* The other options describe the earlier destination, but a lost key would expose the rows. */
+    if (*earlier.values[SCHEDULE_KEY] && !ctl_argument(&v->arguments, "--key")) {
+        ctl_print_error("the schedule has a key, which another destination does not inherit",
+                        "Give --key, or --key '' for backups in plain text.",
+                        err_sqlstate(ERR_OBJECT_NOT_IN_PREREQUISITE_STATE), v->json);
+        return CTL_REFUSED;
+    }
+    return read_schedule(&v->arguments, &(struct backup_schedule){}, text);
 }
 
 /* Completes and stores the schedule, or removes it if `text` is NULL. */

@@ -213,12 +213,29 @@ static int make_first_token(struct command *c)
     "CASE WHEN " text " ~ E'[[:space:],#\"\\\\\\\\]|^@' THEN '\"' || replace(" text                \
     ", '\"', '\"\"') || '\"' ELSE " text " END"
 
+static int ask_insecure(PGconn *conn, bool *is_insecure)
+{
+    struct buf ssl = {0};
+    int rc = security_run_sql(conn, "SHOW ssl", &ssl);
+    if (!rc)
+        *is_insecure = strcmp(buf_text(&ssl), "off") == 0;
+    buf_done(&ssl);
+    return rc;
+}
+
 static int print_result(struct command *c, const char *sql)
 {
     struct buf text = {0};
     PGconn *conn;
+    bool is_insecure = false;
     int rc = security_connect(c->url, &c->cluster, &conn);
     if (!rc)
+        rc = ask_insecure(conn, &is_insecure);
+
+    /* Such a node reports one rule that trusts everyone, which "rules set" would then store. */
+    if (!rc && is_insecure)
+        puts("# The node runs with --insecure, so no stored rule or map is in effect.");
+    else if (!rc)
         rc = security_run_sql(conn, sql, &text);
     fputs(buf_text(&text), stdout);
     PQfinish(conn);
@@ -262,16 +279,6 @@ static int check_lines(const char *path, const char *text, size_t len)
         return security_fail(CTL_REFUSED, path, problem);
     }
     return 0;
-}
-
-static int ask_insecure(PGconn *conn, bool *is_insecure)
-{
-    struct buf ssl = {0};
-    int rc = security_run_sql(conn, "SHOW ssl", &ssl);
-    if (!rc)
-        *is_insecure = strcmp(buf_text(&ssl), "off") == 0;
-    buf_done(&ssl);
-    return rc;
 }
 
 /* Sets login_rules or login_maps from the file given as the argument. Without an argument, restores

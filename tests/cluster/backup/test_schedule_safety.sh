@@ -67,5 +67,6 @@ declares 'another node and spelling' "every=1h at=02:00 keep=90d pace=100 key=$K
 declares 'an empty value' "every=1h keep=90d pace=100 key=$KEY continuous=on with-indexes=on" 3 "$SECRET" --at ''
 declares 'a reset' "keep=30d key=$KEY" 1 "$SECRET" --reset --keep 30d --key "$KEY"
 has 'an option that needs another' 'only to a continuous schedule' "$(at 1 backup schedule "$SECRET" --with-indexes)"
+has 'another destination without the key' 'another destination does not inherit' "$(at 2 backup schedule "${SECRET}2")"
 declares 'another destination' "key=$KEY" 2 "${SECRET}2" --key "$KEY"
 end_rounds

@@ -94,6 +94,7 @@ for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
 all_ready
 eventually ask 1 'CREATE TABLE u (a int)'
 has 'login rules without effect' 'no effect while the nodes run with --insecure' "$(at 1 rules reset)"
+check 'no rule that trusts everyone is shown' '# The node runs with --insecure, so no stored rule or map is in effect.' "$(at 1 rules show)"
 roll() {
     for each in 1 2 3; do
         node_down $each
