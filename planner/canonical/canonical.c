@@ -12,6 +12,7 @@
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
+#include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/privilege/role_compare.h"
 #include "types/stored/stored_name.h"
@@ -124,29 +125,32 @@ static int run_typed_pass(struct canonical *c, const struct cat_object *owner,
     return c->needs_binding ? bind_tree(c, owner, *tree) : 0;
 }
 
-/* Fails, because such a statement has no canonical form, unless a dump must refuse it. */
-static int check_stored_statement(const struct catalog_view *view, const struct cat_object *owner,
-                                  const char *casts, struct ast_node **tree, struct arena *arena,
-                                  struct err *err)
+/* Returns true if a dump would change the meaning of `tree` by printing it as it is stored. This has
+ * its own budget, because the canonical form may have used up the caller's. */
+static bool needs_canonical_form(const struct catalog_view *view, const struct cat_object *owner,
+                                 const char *casts, struct ast_node *tree)
 {
-    struct canonical *c = begin(view, arena, err);
+    struct mem_account budget = {.limit_bytes = BOUND_ANALYSIS_BYTES_MAX};
+    struct arena scratch;
+    struct err not_bindable;
+    arena_init(&scratch, &budget);
+    struct canonical *c = begin(view, &scratch, &not_bindable);
     c->casts = casts;
-    bool is_checked = !view->n_search_path && !bind_tree(c, owner, *tree) &&
-                      !tree_walk(c, tree, CHILDREN_FIRST, implied_operator_find);
-    end(c);
-    if (!is_checked || !c->is_inexpressible)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "this statement has no canonical form");
 
-    *tree = NULL;
-    return 0;
+    bool is_needed = !bind_tree(c, owner, tree) &&
+                     !tree_walk(c, &tree, CHILDREN_FIRST, implied_operator_find) &&
+                     c->is_inexpressible;
+    end(c);
+    arena_done(&scratch);
+    return is_needed;
 }
 
-static int canonicalize(const struct catalog_view *view, const struct cat_object *owner,
-                        const char *casts, struct ast_node **tree, struct arena *arena,
-                        struct err *err)
+static int run_passes(const struct catalog_view *view, const struct cat_object *owner,
+                      const char *casts, struct ast_node **tree, struct arena *arena,
+                      struct err *err)
 {
     if (keeps_stored_form(owner, *tree))
-        return check_stored_statement(view, owner, casts, tree, arena, err);
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "this statement has no canonical form");
 
     struct canonical *c = begin(view, arena, err);
     c->casts = casts;
@@ -168,6 +172,21 @@ static int canonicalize(const struct catalog_view *view, const struct cat_object
     if (!has_failed && c->is_inexpressible && !view->n_search_path)
         *tree = NULL;
     return has_failed ? (int)err->code : 0;
+}
+
+static int canonicalize(const struct catalog_view *view, const struct cat_object *owner,
+                        const char *casts, struct ast_node **tree, struct arena *arena,
+                        struct err *err)
+{
+    struct ast_node *stored = view->n_search_path ? NULL : ast_copy(arena, *tree);
+    if (!run_passes(view, owner, casts, tree, arena, err))
+        return 0;
+
+    /* After a failure, the caller prints the stored form. */
+    if (!stored || !needs_canonical_form(view, owner, casts, stored))
+        return err->code;
+    *tree = NULL;
+    return 0;
 }
 
 /* Follows an output column through subqueries to the column of a table or view that it copies. */

@@ -4,12 +4,19 @@
  * in a dump, it finds another operator or none, and compares citext as text. The explicit operator
  * gets its schema from casts.c.
  */
+#include "base/mem.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
+
+static bool is_hidden(const struct canonical *c, uint32_t type)
+{
+    return extension_has(type) && !array_element_type(type) &&
+           catalog_builtin_qualifier(c->reader, type);
+}
 
 /* Returns the operand's type if the reader cannot see that type's operators, and otherwise 0. */
 static uint32_t find_hidden_type(const struct canonical *c, const struct ast_node *operand)
@@ -20,9 +27,14 @@ static uint32_t find_hidden_type(const struct canonical *c, const struct ast_nod
 
     uint32_t type = note->converted_to ? catalog_type_base(c->reader, note->converted_to, NULL)
                                        : note->expr->type;
-    bool is_hidden = extension_has(type) && !array_element_type(type) &&
-                     catalog_builtin_qualifier(c->reader, type);
-    return is_hidden ? type : 0;
+    return is_hidden(c, type) ? type : 0;
+}
+
+/* Each WHEN converts the operand in its own way, and the note has only the last conversion. */
+static bool has_hidden_operand(const struct canonical *c, const struct ast_case_expr *e)
+{
+    const struct bind_note *note = e->arg ? bind_trace_find(&c->binder, e->arg) : NULL;
+    return note && (is_hidden(c, note->expr->type) || find_hidden_type(c, e->arg));
 }
 
 static bool has_hidden_item(const struct canonical *c, const struct ast_list *operands)
@@ -38,11 +50,11 @@ static bool has_hidden_field(const struct canonical *c, const struct ast_node *r
     return ast_is(row_expr, row) && has_hidden_item(c, ast_to(row_expr, row)->args);
 }
 
-/* Returns false if evaluating `operand` twice could change the result. */
+/* Returns false if evaluating `operand` twice could change the result, or is not allowed. */
 static bool may_repeat(const struct canonical *c, const struct ast_node *operand)
 {
     const struct bind_note *note = bind_trace_find(&c->binder, operand);
-    return !note || !(expr_traits(note->expr) & EXPR_HAS_VOLATILE);
+    return !note || !(expr_traits(note->expr) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF));
 }
 
 /* ---- new nodes, which get copies of their operands ---- */
@@ -115,7 +127,7 @@ static void write_operation(struct canonical *c, const struct tree_place *place)
 
     /* One operator name must fit all fields of two rows. */
     struct ast_node *a = e->args->items[0], *b = e->args->items[1];
-    c->is_inexpressible |= ast_is(row_expr, b) && has_hidden_field(c, a);
+    c->is_inexpressible |= (ast_is(row_expr, b) || ast_is(sub_link, b)) && has_hidden_field(c, a);
     uint32_t type = find_hidden_type(c, a);
     if (!type || (e->kind != AST_EXPR_DISTINCT && e->kind != AST_EXPR_NULLIF))
         return;
@@ -132,21 +144,24 @@ static void write_operation(struct canonical *c, const struct tree_place *place)
     c->needs_binding = true;
 }
 
-static void write_case(struct canonical *c, struct ast_case_expr *e)
+static int write_case(struct canonical *c, struct ast_case_expr *e)
 {
-    if (!e->arg || !find_hidden_type(c, e->arg))
-        return;
+    if (!has_hidden_operand(c, e))
+        return 0;
     if (!may_repeat(c, e->arg)) {
         c->is_inexpressible = true;
-        return;
+        return 0;
     }
 
     for (uint32_t i = 0; i < e->whens->count; i++) {
+        if (mem_check(c->arena->account, c->err))
+            return c->err->code;
         struct ast_case_when *when = ast_to(case_when, e->whens->items[i]);
         when->expr = make_equality(c, e->arg, when->expr);
     }
     e->arg = NULL;
     c->needs_binding = true;
+    return 0;
 }
 
 static void write_subquery_test(struct canonical *c, struct ast_sub_link *link)
@@ -163,10 +178,11 @@ static void write_subquery_test(struct canonical *c, struct ast_sub_link *link)
 int implied_operator_write_out(struct canonical *c, const struct tree_place *place)
 {
     struct ast_node *node = *place->slot;
+    if (ast_is(case_expr, node))
+        return write_case(c, ast_to(case_expr, node));
+
     if (ast_is(a_expr, node))
         write_operation(c, place);
-    else if (ast_is(case_expr, node))
-        write_case(c, ast_to(case_expr, node));
     else if (ast_is(sub_link, node))
         write_subquery_test(c, ast_to(sub_link, node));
     else if (ast_is(join_expr, node)) /* ON cannot merge columns as USING does. */
@@ -179,6 +195,8 @@ static bool implies_hidden_operator(const struct canonical *c, const struct ast_
     const struct ast_node *operand = NULL;
     if (ast_is(join_expr, node))
         return has_hidden_item(c, ast_to(join_expr, node)->using_columns);
+    if (ast_is(case_expr, node) && has_hidden_operand(c, ast_to(case_expr, node)))
+        return true;
     if (ast_is(case_expr, node))
         operand = ast_to(case_expr, node)->arg;
     if (ast_is(sub_link, node))

@@ -27,6 +27,7 @@ NULLIF(NULLIF(a, 'x'), b) IS NULL
 (SELECT nullif IS NULL FROM (SELECT NULLIF(a, 'ADA')) s)
 CASE a WHEN 'x' THEN false WHEN b THEN true ELSE false END
 CASE mail WHEN 'ADA' THEN true ELSE false END
+CASE a WHEN b THEN true WHEN b::text THEN false ELSE false END
 SQL
 sql "$URL" -c "CREATE EXTENSION citext; CREATE DOMAIN address AS citext;
     CREATE TABLE pair (a citext, b citext, mail address, nothing citext, CHECK (a IS NOT DISTINCT FROM b));
@@ -54,8 +55,16 @@ refuses() {
 }
 for query in 'SELECT a FROM pair JOIN pair other USING (a)' 'SELECT a FROM pair NATURAL JOIN pair other' \
     'SELECT (a, 1) IN (SELECT b, 1 FROM pair) FROM pair' 'SELECT (a, 1) < (b, 2) FROM pair' \
-    "SELECT NULLIF(random()::text::citext, 'a')"; do
+    "SELECT NULLIF(random()::text::citext, 'a')" 'SELECT (a, 1) <> (SELECT b, 1 FROM pair) FROM pair' \
+    "SELECT NULLIF(unnest(ARRAY[a]), '') FROM pair" "SELECT unnest(ARRAY[a]) IS DISTINCT FROM 'x' FROM pair"; do
     refuses pg_dump "an extension's operator" "CREATE VIEW lost AS $query" 'DROP VIEW lost'
+done
+# The explicit forms of these two are too large.
+nested=a
+for n in $(seq 20); do nested="NULLIF($nested, '$n')"; done
+wide="CASE coalesce($(seq 2000 | sed 's/.*/a/' | paste -sd,)) $(seq 2000 | sed "s/.*/WHEN '&' THEN 1/" | paste -sd' ') END"
+for value in "$nested" "$wide"; do
+    refuses pg_dump "an extension's operator" "CREATE VIEW lost AS SELECT $value FROM pair" 'DROP VIEW lost'
 done
 for condition in "a IN ('x', 'y')" 'a IS DISTINCT FROM b' 'a IN (SELECT b FROM pair)' "(a, b) = ('x', 'y')"; do
     refuses pg_dump "an extension's operator" \
