@@ -203,10 +203,8 @@ static void add_saved_members(const struct restore_plan *p, struct intmap *roles
 static void check_restricted_members(struct restore_plan *p, uint32_t group,
                                      const struct cat_object *policy)
 {
-    /* If the cluster still has the group, its members have been changed on purpose. */
     const struct cat_object *here = restore_plan_find_role(p, group), *member;
-    if (here && here->oid == group && p->request->is_same_cluster)
-        return;
+    bool is_same_group = here && here->oid == group && p->request->is_same_cluster;
 
     struct intmap members;
     intmap_init(&members);
@@ -214,6 +212,10 @@ static void check_restricted_members(struct restore_plan *p, uint32_t group,
     add_saved_members(p, &members);
     for (size_t at = 1; (member = restore_plan_next(&members, &at));) {
         const struct cat_object *role = restore_plan_find_role(p, member->oid);
+        /* If the cluster still has both roles, the membership has been revoked on purpose. */
+        if (is_same_group && role && role->oid == member->oid)
+            continue;
+
         bool is_free = role ? !here || !role_acts_as(p->d->view, role->oid, here->oid)
                             : restore_plan_has(p, member->oid);
         if (is_free)

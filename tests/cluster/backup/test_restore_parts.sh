@@ -66,6 +66,8 @@ sql "$(url guarded)" -c 'CREATE ROLE limited; CREATE ROLE team IN ROLE limited; 
     CREATE TABLE t AS SELECT generate_series(1, 2) AS id; GRANT SELECT ON t TO temp; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
     CREATE POLICY open ON t USING (true); CREATE POLICY first ON t AS RESTRICTIVE TO limited USING (id = 1)' || exit 1
 ends 0 'whole as of' backup create "$DIR/guarded" --pace 100
+ask guarded 'DROP TABLE t; DROP ROLE temp' >/dev/null
+ends 5 'policy "first" on role "temp"' restore "$DIR/guarded" --database guarded --table t
 
 stop_cluster
 mv "$DIR/nodes" "$DIR/source"
