@@ -215,6 +215,9 @@ static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct
     " WHERE name IN ('role', 'session_authorization') AND value <> 'none'"                         \
     " UNION ALL SELECT 'is read-only by default' FROM s WHERE %s"                                  \
     " AND CASE name WHEN 'default_transaction_read_only' THEN value::boolean END"                  \
+    " UNION ALL SELECT format('defaults to %%s transactions', level) FROM pg_settings g,"          \
+    " coalesce((SELECT lower(value) FROM s WHERE s.name = g.name), reset_val) level"               \
+    " WHERE g.name = 'default_transaction_isolation' AND level !~ '^read'"                         \
     " UNION ALL SELECT 'hides information_schema'"                                                 \
     " WHERE NOT has_schema_privilege('public', 'information_schema', 'USAGE')"                     \
     " UNION ALL SELECT 'hides information_schema.' || relname FROM pg_class"                       \

@@ -8,6 +8,14 @@ enum { PROGRESS_MS = 2000, POLL_MS = 10 };
 static int share_snapshot(struct migrate_pool *pool, struct migrate *m, struct migrate_sql *sender,
                           struct err *err)
 {
+    /* The slot waits for all transactions, and a prepared one may never end by itself. */
+    if (migrate_sql_run(&m->source, err,
+                        "SELECT gid FROM pg_prepared_xacts ORDER BY prepared LIMIT 1"))
+        return err->code;
+    if (PQntuples(m->source.result))
+        migrate_print("note", "Waiting until the prepared transaction \"%s\" has ended in %s.",
+                      migrate_sql_text(&m->source, 0, 0), m->source.server);
+
     if (migrate_sql_open(sender, m, MIGRATE_REPLICATION, err) ||
         migrate_sql_run(
             sender, err,

@@ -96,7 +96,10 @@ static const char rights_sql[] = WITH_ROLES
     " UNION ALL SELECT 'GRANT CREATE ON SCHEMA public TO PUBLIC',"
     " 'REVOKE CREATE ON SCHEMA public FROM PUBLIC', 'The right to create in public',"
     " NULL FROM d, pg_namespace n WHERE has_owners AND nspname = 'public'"
-    " AND has_schema_privilege('public', n.oid, 'CREATE')";
+    " AND has_schema_privilege('public', n.oid, 'CREATE')"
+    " UNION ALL SELECT 'REVOKE CREATE ON SCHEMA public FROM PUBLIC', '', 'The limit on public',"
+    " NULL FROM d, pg_namespace n WHERE has_owners AND nspname = 'public'"
+    " AND NOT has_schema_privilege('public', n.oid, 'CREATE')";
 
 /* A role's settings are confined to this database, whose own values take precedence. The database's
  * default role would also apply to Cairn's administrators, and a read-only default may be left over

@@ -165,6 +165,17 @@ static int suspend_default_privileges(struct migrate *m, const char **resumption
     return migrate_sql_run(s, err, "%s", migrate_sql_text(s, 0, 0));
 }
 
+/* Without its owner and privileges, such a routine would run as a superuser for every login. */
+static int close_definer_routines(struct migrate *m, struct err *err)
+{
+    return migrate_sql_run(
+        &m->target, err,
+        "DO $$ DECLARE r regprocedure; BEGIN FOR r IN SELECT oid FROM pg_proc p WHERE prosecdef"
+        " AND proacl IS NULL AND oid >= 16384 AND NOT EXISTS (SELECT FROM pg_depend"
+        " WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')"
+        " LOOP EXECUTE format('REVOKE ALL ON ROUTINE %%s FROM PUBLIC', r); END LOOP; END $$");
+}
+
 int migrate_schema_add(struct migrate *m, struct err *err)
 {
     const char *resumption = "";
@@ -178,6 +189,8 @@ int migrate_schema_add(struct migrate *m, struct err *err)
         if (create_object(m, o, err))
             return err_detail(err, "%s %s could not be created.", o->kind, o->name);
     }
+    if (m->omits_owners && !m->is_reverse && close_definer_routines(m, err))
+        return err->code;
     if (migrate_additions_record(m, err) || migrate_fence_close_target(m, err))
         return err->code;
     return migrate_sql_run(&m->target, err, "%s", resumption);

@@ -8,7 +8,7 @@ PGBIN=${PG18_BIN:-$PWD/build/postgresql-18/bin}
 [ -x "$PGBIN/initdb" ] || skip 'PostgreSQL 18 is missing; run make deps'
 : "${SEED:=1}"
 NODES=1 start_cluster "$1"
-SUPERUSER=cairn start_postgres 'fsync = off'
+SUPERUSER=cairn start_postgres 'fsync = off' 'max_prepared_transactions = 1'
 SERVER=${SOURCE%/*}
 old() { check_silent "$1" sql "$SOURCE" -c 'SET client_min_messages = error' -c "$1"; }
 said() { check "the output has: $1" 1 "$(grep -cF -e "$1" "$DIR/said" || cat "$DIR/said")"; }
@@ -101,7 +101,28 @@ eventually q 'SELECT 1'
 q "ALTER SYSTEM RESET login_rules" >/dev/null
 q "CREATE ROLE shared LOGIN PASSWORD 'two'" >/dev/null
 SOURCE=$SERVER/near
+old "ALTER SYSTEM SET default_transaction_isolation = serializable"
+sql "$SOURCE" -c 'SELECT pg_reload_conf()' >/dev/null
+q 'CREATE DATABASE near' >/dev/null
+sql "$(database_url near)" -c 'GRANT CREATE ON SCHEMA public TO PUBLIC'
 imports 5 '"keeper", which is restricted by login rules only in' --database near --cutover --max-pause 60
+said 'which defaults to serializable transactions only in'
+check 'an earlier right to create is revoked' f "$(DB=near q "SELECT has_schema_privilege('public', 'public', 'CREATE')")"
 SOURCE=postgresql://keeper@${SERVER#*@}/owned
 imports 5 '"shared", which has a password of its own only in Cairn' --database owned --cutover --max-pause 60
+
+# ---- a routine without its owner, and a prepared transaction that holds up the copy ----
+SOURCE=$SERVER/postgres
+old 'CREATE DATABASE bare'
+SOURCE=$SERVER/bare
+old "CREATE TABLE t (id int PRIMARY KEY); CREATE PROCEDURE wipe() SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM t'"
+imports 0 '' --database bare --once --no-owner
+check 'no login can run it as a superuser' f "$(DB=bare q "SELECT has_function_privilege('public', 'wipe()', 'EXECUTE')")"
+old "BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'forgotten'"
+start_import --database bare --cutover --max-pause 60
+await_step note
+said 'Waiting until the prepared transaction "forgotten" has ended'
+old "COMMIT PREPARED 'forgotten'"
+wait "$IMPORT_PID"
+check 'the import goes on' '0 1' "$? $(DB=bare q 'TABLE t')"
 end_rounds
