@@ -125,7 +125,7 @@ static int run_typed_pass(struct canonical *c, const struct cat_object *owner,
     return c->needs_binding ? bind_tree(c, owner, *tree) : 0;
 }
 
-/* Returns true if a dump would change the meaning of `tree` by printing it as it is stored. This has
+/* Returns true if a dump would change the meaning of `tree` by printing it as it is stored. It has
  * its own budget, because the canonical form may have used up the caller's. */
 static bool needs_canonical_form(const struct catalog_view *view, const struct cat_object *owner,
                                  const char *casts, struct ast_node *tree)
