@@ -84,8 +84,9 @@ enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };
 
 /* This is the progress from FOLLOW until the new follower's first REPORT or COMMIT. */
 #define STANDBY_STARTING "starting"
-/* The error begins with this text if FOLLOW lacks the confirmation to replace the data. */
+/* The error begins with one of these texts if FOLLOW lacks the confirmation to replace the data. */
 #define STANDBY_OTHER_HISTORY "the archive belongs to the unrelated cluster"
+#define STANDBY_AHEAD "the new primary was promoted with older data than this standby has"
 
 /* It is encoded in this order, with a u64 for each number and flag, and with sized texts. */
 struct standby_state {

@@ -19,9 +19,10 @@ enum { BACKOFF_US_PER_UNIT = 8 };
 static const struct {
     const char *name, *event;
 } folders[] = {
-    [BACKUP_PROMOTIONS] = {"promoted", "was promoted to"},
-    [BACKUP_RECEIPTS] = {"demoted", "was demoted by"},
-    [BACKUP_COMPLETIONS] = {"applied", "has every commit before"},
+    [BACKUP_PROMOTIONS] = {"promoted", "was promoted to generation"},
+    [BACKUP_RECEIPTS] = {"demoted", "was demoted by generation"},
+    [BACKUP_CLOSURES] = {"closed", "stopped archiving here at Unix time"},
+    [BACKUP_COMPLETIONS] = {"applied", "has every commit before generation"},
 };
 
 static struct backup_access get_plain_access(const struct backup_schedule *archive)
@@ -84,6 +85,16 @@ int backup_markers_confirm_absence(struct backup_markers *m, uint64_t generation
                    m->place, backup_store_name_of(generation).s);
 }
 
+int backup_markers_find_closure(const struct backup_schedule *archive, uint64_t *closed_s,
+                                struct err *err)
+{
+    struct backup_markers m;
+    bool has_failed = backup_markers_open(&m, archive, BACKUP_CLOSURES, err) ||
+                      m.store->ops->list(m.store, closed_s, err);
+    backup_markers_close(&m);
+    return has_failed ? err->code : 0;
+}
+
 int backup_markers_find_folder(const struct backup_schedule *archive, bool *is_listed,
                                struct err *err)
 {
@@ -124,8 +135,7 @@ static int write_file(struct backup_store *store, uint64_t number, const char *c
                       const char *event, uint64_t generation, struct err *err)
 {
     struct buf text = {0};
-    buf_printf(&text, "Cluster %s %s generation %llu.\n", cluster, event,
-               (unsigned long long)generation);
+    buf_printf(&text, "Cluster %s %s %llu.\n", cluster, event, (unsigned long long)generation);
     bool has_failed = store->ops->begin(store, number, err) ||
                       store->ops->append(store, text.data, text.len, err) ||
                       store->ops->commit(store, err);
@@ -187,7 +197,7 @@ static int exclude_rivals(struct backup_markers *m, uint64_t generation, const c
                           char writer[BACKUP_MARKER_ID_BYTES], struct err *err)
 {
     uint64_t own = draw_claim(generation, cluster), rival = 0;
-    bool has_failed = write_file(m->store, own, cluster, "claims", generation, err) ||
+    bool has_failed = write_file(m->store, own, cluster, "claims generation", generation, err) ||
                       find_rival(m->store, own, &rival, err) ||
                       backup_markers_read(m, generation, writer, err);
     if (!has_failed && !rival && !*writer)

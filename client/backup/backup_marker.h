@@ -5,6 +5,9 @@
  * itself, and then writes a receipt with the same number into the folder "demoted". A standby
  * that has applied the final file of that cluster writes a *completion* into the folder "applied".
  *
+ * A primary whose schedule ends writes a *closure* into the folder "closed". Its number is the time
+ * in seconds since 1970, because the destination can be used and closed again.
+ *
  * All have one line of text, which begins with "Cluster" and the ID of the writer. They are never
  * encrypted, and never change.
  *
@@ -22,7 +25,12 @@
 #include "client/backup/backup_series.h"
 
 enum { BACKUP_MARKER_ID_BYTES = BACKUP_CLUSTER_BYTES + 1 };
-enum backup_marker_folder { BACKUP_PROMOTIONS, BACKUP_RECEIPTS, BACKUP_COMPLETIONS };
+enum backup_marker_folder {
+    BACKUP_PROMOTIONS,
+    BACKUP_RECEIPTS,
+    BACKUP_CLOSURES,
+    BACKUP_COMPLETIONS
+};
 
 /* Writes the file of `cluster` unless one exists, and sets `writer` to the ID in the file. If
  * another cluster has a claim but no marker, it fails with object_in_use (55006), and sets `writer`
@@ -48,6 +56,9 @@ int backup_markers_read(struct backup_markers *m, uint64_t generation,
 /* Fails with io_error (58030) if a listing has the file that a lookup has called missing. */
 int backup_markers_confirm_absence(struct backup_markers *m, uint64_t generation,
                                    struct err *err) MUST_CHECK;
+/* Sets *closed_s to the number of the newest closure, or to 0. */
+int backup_markers_find_closure(const struct backup_schedule *archive, uint64_t *closed_s,
+                                struct err *err) MUST_CHECK;
 /* Sets *is_listed if the destination has the folder "promoted", which only a promotion creates. */
 int backup_markers_find_folder(const struct backup_schedule *archive, bool *is_listed,
                                struct err *err) MUST_CHECK;

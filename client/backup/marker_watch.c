@@ -102,6 +102,20 @@ static int look_for_completion(struct watch *w, struct err *err)
     return rc;
 }
 
+/* A standby looks for a closure after it has written its marker, so at least one of the two sides
+ * sees the other's file. */
+static int close_archive(struct watch *w, struct err *err)
+{
+    char writer[BACKUP_MARKER_ID_BYTES];
+    bool is_foreign = false;
+    if (backup_markers_check_owner(&w->schedule, w->link->cluster, &is_foreign, err))
+        return err->code;
+    if (!is_foreign && backup_marker_claim(&w->schedule, BACKUP_CLOSURES, (uint64_t)time(nullptr),
+                                           w->link->cluster, writer, err))
+        return err->code;
+    return look(w, err);
+}
+
 static int open_watch(struct watch *w, const char *text, struct err *err)
 {
     uint8_t input[16];
@@ -120,8 +134,10 @@ void marker_watch_run(const char *text, const struct backup_link *link)
 {
     struct watch w = {.link = link};
     struct err err = {0};
-    if (open_watch(&w, text, &err)) {
+    bool has_failed = open_watch(&w, text, &err) || (!w.interval_us && close_archive(&w, &err));
+    if (has_failed)
         print_line("failed", err.message);
+    if (has_failed || !w.interval_us) {
         backup_markers_close(&w.markers);
         backup_markers_close(&w.completions);
         return;

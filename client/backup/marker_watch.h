@@ -10,13 +10,16 @@
  *
  * After "found", it demotes the cluster, writes the receipt, and has the cluster drained. It
  * then looks for the completion.
+ *
+ * With an interval of 0, it instead writes a closure, prints the line of one look, and returns.
  */
 #ifndef CAIRN_CLIENT_BACKUP_MARKER_WATCH_H
 #define CAIRN_CLIENT_BACKUP_MARKER_WATCH_H
 
 #include "client/backup/backup_link.h"
 
-/* Watches the destination of the schedule with that text. It returns only if it cannot start. */
+/* Watches the destination of the schedule with that text. With an interval, it returns only if it
+ * cannot start. */
 void marker_watch_run(const char *text, const struct backup_link *link);
 
 #endif

@@ -9,6 +9,8 @@
 enum { FINAL_FILE_LEASES = 6 };
 /* A primary has this many leases to see the marker, which outlasts the default caches of NFS. */
 enum { BLIND_LEASES = 8 };
+/* A file that is this many leases newer than a closure shows that the archive is in use again. */
+enum { CLOSURE_LEASES = 2 };
 
 static int ask_state(struct standby_takeover *t, struct err *err)
 {
@@ -58,6 +60,20 @@ static int look_for_successor(struct standby_takeover *t, struct err *err)
 static uint64_t leases_to_us(const struct standby_takeover *t, uint32_t count)
 {
     return count * t->state.lease_ms * 1010;
+}
+
+/* Fails if the primary has ended its schedule, after which its silence proves nothing. */
+static int check_not_closed(const struct standby_takeover *t, struct err *err)
+{
+    uint64_t closed_s = 0;
+    if (backup_markers_find_closure(t->archive, &closed_s, err))
+        return err->code;
+    if (!closed_s ||
+        hlc_micros(t->newest_ts) > closed_s * 1000000 + leases_to_us(t, CLOSURE_LEASES))
+        return 0;
+
+    err_set(err, ERR_OBJECT_IN_USE, "the primary has stopped archiving there, and may be running");
+    return err_hint(err, "Follow the current archive of the primary first.");
 }
 
 /* ---- the marker ---- */
@@ -110,7 +126,14 @@ int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum st
 
     /* With a standby as the source, only an immediate promotion can succeed. */
     bool is_due = aim == STANDBY_AIM_MARKER || !t->state.is_source_standby;
-    return is_due && !t->marked_us && !t->is_given_up ? claim_marker(t, aim, err) : 0;
+    if (!is_due || t->marked_us || t->is_given_up)
+        return 0;
+
+    /* A needless marker would demote a primary that returns to this archive. */
+    bool trusts_silence = aim != STANDBY_AIM_MARKER && !t->state.is_source_final;
+    if (trusts_silence && t->newest_ts && check_not_closed(t, err))
+        return err->code;
+    return claim_marker(t, aim, err);
 }
 
 /* ---- the old primary ---- */
@@ -148,7 +171,9 @@ static int judge_primary(struct standby_takeover *t, enum standby_aim aim, uint6
     /* Only a look that began after the whole wait shows that no file has arrived in it. */
     uint64_t since_us = t->file_us > t->marked_us ? t->file_us : t->marked_us;
     *has_ended = looked_us >= since_us + leases_to_us(t, 1);
-    if (*has_ended || t->file_us < t->marked_us + leases_to_us(t, BLIND_LEASES))
+    if (*has_ended)
+        return check_not_closed(t, err);
+    if (t->file_us < t->marked_us + leases_to_us(t, BLIND_LEASES))
         return 0;
 
     err_set(err, ERR_OBJECT_IN_USE, "the primary is running, and does not see the marker");
@@ -168,6 +193,7 @@ static void write_completion(const struct standby_takeover *t)
 int standby_takeover_judge(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
                            struct standby_look look, bool *is_done, struct err *err)
 {
+    t->newest_ts = look.newest_ts;
     *is_done = true;
     if (aim <= STANDBY_AIM_MARKER || !is_pending(t, hurry) || t->is_given_up)
         return 0;

@@ -21,6 +21,7 @@ struct standby_takeover {
     struct backup_markers folders[BACKUP_RECEIPTS + 1];
     struct standby_state state;
     uint64_t look_due_us;
+    hlc_time newest_ts; /* That of the archive's newest file, or 0 before the first look. */
     /* The remaining fields belong to one HURRY in one generation. */
     uint64_t hurry, generation;
     bool is_given_up; /* The HURRY ends without the marker. */

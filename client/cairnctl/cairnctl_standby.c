@@ -165,7 +165,18 @@ enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *
     return close_contact(c, rc, json);
 }
 
-/* A standby that refuses the new archive as unrelated returns to its earlier one. */
+static int pass_gate_of_later_commits(struct contact *c, const struct ctl_arguments *a)
+{
+    struct loss_gate gate = {.is_accepted = ctl_argument(a, LOSS_GATE_OPTION)};
+    backup_progress_clear();
+    loss_gate_add(&gate, "any commits that this standby has applied, and that the new primary had "
+                         "not applied when it was promoted; they can still be read here");
+    int rc = loss_gate_pass(&gate, &c->err);
+    loss_gate_done(&gate);
+    return rc;
+}
+
+/* A standby that refuses to replace its data by the new archive returns to its earlier one. */
 static int follow(struct contact *c, const char *source, uint64_t delay_s,
                   const struct ctl_arguments *a, uint64_t until_ms)
 {
@@ -178,13 +189,20 @@ static int follow(struct contact *c, const char *source, uint64_t delay_s,
     if (ask_follow(c, source, delay_s, ctl_argument(a, "--replace")))
         return c->err.code;
     rc = await_follower(c, ctl_argument(a, "--wait"), until_ms);
-    if (!rc || !earlier.is_standby || !standby_error_is_other_history(c->state.error))
+    bool is_ahead = strncmp(c->state.error, STANDBY_AHEAD, strlen(STANDBY_AHEAD)) == 0;
+    if (!rc || !earlier.is_standby || !(is_ahead || standby_error_is_other_history(c->state.error)))
         return rc;
+    if (is_ahead && !pass_gate_of_later_commits(c, a))
+        return ask_follow(c, source, delay_s, true)
+                   ? (int)c->err.code
+                   : await_follower(c, ctl_argument(a, "--wait"), until_ms);
 
     struct err refusal = c->err;
     if (ask_follow(c, earlier.source, earlier.delay_s, false))
         return c->err.code;
     c->err = refusal;
+    if (is_ahead)
+        return c->err.code;
     return err_hint(&c->err, "The standby keeps its data and its earlier source.");
 }
 

@@ -5,7 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/rpc/rpc.h"
-#include "server/backup/backup_child.h"
+#include "server/status/backup_child.h"
 #include "server/status/backup_status.h"
 
 #define MS_NS UINT64_C(1000000)

@@ -3,8 +3,8 @@
 
 #include "base/hash.h"
 #include "planner/catalog/cluster_role.h"
-#include "server/backup/backup_child.h"
 #include "server/catalog/node_catalog.h"
+#include "server/status/backup_child.h"
 #include "storage/tablet/store.h"
 
 #define POLL_NS UINT64_C(100000000)

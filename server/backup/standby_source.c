@@ -32,6 +32,15 @@ int standby_source_check(const struct standby_step *step, struct err *err)
 
     /* Earlier releases store no history, but they name the cluster that they have followed. */
     bool has_same_origin = *source.origin && strcmp(source.origin, role.origin) == 0;
+
+    /* An old primary that has returned as a demoted cluster has the later commits too. */
+    bool is_ahead = source.generation > role.generation && source.applied_ts < role.applied_ts;
+    if (has_same_origin && is_ahead && !role.primary_ts) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, STANDBY_AHEAD);
+        return err_hint(err, "To discard the later commits, run \"cairnctl standby follow\" with "
+                             "--accept-loss.");
+    }
+
     if (has_same_origin || is_own_cluster(step, source.origin) ||
         strcmp(history, cluster_role_history(&source, step->cluster)) == 0)
         return 0;

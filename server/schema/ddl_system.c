@@ -13,6 +13,7 @@
 #include "server/session/audit.h"
 #include "server/session/node_settings.h"
 #include "server/session/pg_setting.h"
+#include "server/status/archive_closure.h"
 #include "server/status/backup_directory.h"
 #include "server/status/encryption.h"
 #include "storage/kv_cluster_version.h"
@@ -70,8 +71,10 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
     if (!*schedule->values[SCHEDULE_KEY] && encryption_check_plain_backup(d->task, d->s->node, err))
         return err->code;
     bool has_witness;
-    return backup_directory_check(d->task, d->s->node, schedule->values[SCHEDULE_TO], &has_witness,
-                                  err);
+    if (backup_directory_check(d->task, d->s->node, schedule->values[SCHEDULE_TO], &has_witness,
+                               err))
+        return err->code;
+    return archive_closure_write(d->task, d->s, value, err);
 }
 
 static int check_login_rules(struct ddl *d, const char *value, struct err *err)
@@ -200,6 +203,9 @@ static int change_setting(struct ddl *d, const char *name, const struct ast_vari
     if (!known && check_name(name, err))
         return err->code;
     if (set->kind != AST_SET_VALUE && known && known->unset && known->check(d, known->unset, err))
+        return err->code;
+    bool ends_schedule = set->kind != AST_SET_VALUE && strcmp(name, "backup_schedule") == 0;
+    if (ends_schedule && archive_closure_write(d->task, d->s, NULL, err))
         return err->code;
     if (set->kind != AST_SET_VALUE)
         return store(d, name, NULL, err);

@@ -1,9 +1,10 @@
 /* promotion_explorer.c: the model checker for promotions through the archive (recovery/standby.md,
  * SB11 to SB13).
  *
- * A primary commits, archives, stops, is killed and starts again. Two standbys are promoted at any
- * time. Time can pass between any two actions, which covers a pause and the loss of a majority. The
- * archive is always reachable. It ignores the conditions of writes, and a marker can arrive late.
+ * A primary commits, archives, stops, is killed, starts again and ends its schedule. Two standbys
+ * are promoted at any time. Time can pass between any two actions, which covers a pause and the
+ * loss of a majority. The archive is always reachable. It ignores the conditions of writes, and a
+ * marker can arrive late.
  *
  * In the scenario "blind", a look can also miss the marker. The primary then adds a file in every
  * tick for as long as it runs, and does not start again.
@@ -26,6 +27,8 @@ enum rule {
     RECEIPT,
     SUSPEND,
     ROUND,
+    CLOSE,
+    LAST_LOOK,
     RULES
 };
 /* The model has one more element than there are rules. */
@@ -42,6 +45,8 @@ static const struct rule_words rules[RULES] = {
     {"receipt", "SB12", "after a receipt, a promotion waits for the final file"},
     {"suspend", "SB13", "a stopping cluster suspends commits before its last round"},
     {"round", "SB13", "a stopping cluster waits for its last round"},
+    {"close", "SB12", "a promotion that finds a closure after its wait is refused"},
+    {"last_look", "SB12", "a schedule ends only if a look after its closure finds no marker"},
 };
 
 enum violation { NONE, TWO_WRITERS, LOST_WRITE, STUCK };
@@ -52,10 +57,11 @@ static const char *const violations[] = {"none", "two clusters acknowledge write
 enum life { RUNNING, STOPPING, ARCHIVING, STOPPED, KILLED };
 enum role { PRIMARY, DEMOTED, DRAINED };
 enum commit { IDLE, ADMITTED, DURABLE };
+enum schedule { ACTIVE, CLOSED, ENDED };
 enum phase { FOLLOWING, CLAIMED, SENT, MARKED, PROMOTED };
 
 struct state {
-    uint8_t life, role, commit;
+    uint8_t life, role, commit, schedule;
     uint8_t written, acknowledged, due, archived; /* These count writes. */
     uint8_t lease_ticks, is_looking, look_ticks;
     uint8_t peer_ticks; /* The lease of another node. */
@@ -65,15 +71,21 @@ struct state {
     uint8_t violation;
 };
 
+static bool has_promoted(const struct state *s)
+{
+    return s->phases[0] == PROMOTED || s->phases[1] == PROMOTED;
+}
+
 static bool is_at_rest(const void *model, const void *state)
 {
     const struct state *s = state;
-    return s->phases[0] == PROMOTED || s->phases[1] == PROMOTED;
+    return has_promoted(s) || s->schedule != ACTIVE;
 }
 
 static void pass_time(const bool *on, struct state s, struct taker *taker)
 {
-    if (on[IS_BLIND] && s.life < STOPPED && !s.has_file_in_tick && !is_at_rest(on, &s))
+    bool is_archiving = s.life < STOPPED && s.schedule != ENDED;
+    if (on[IS_BLIND] && is_archiving && !s.has_file_in_tick && !has_promoted(&s))
         return;
 
     s.has_file_in_tick = false;
@@ -87,7 +99,8 @@ static void pass_time(const bool *on, struct state s, struct taker *taker)
 
 static void move_commit(const bool *on, struct state s, struct taker *taker)
 {
-    bool is_open = s.role == PRIMARY && s.lease_ticks && (s.life == RUNNING || !on[SUSPEND]);
+    bool has_lease = s.lease_ticks || s.schedule == ENDED;
+    bool is_open = s.role == PRIMARY && has_lease && (s.life == RUNNING || !on[SUSPEND]);
     if (s.commit == IDLE && is_open && s.written < WRITES) {
         s.commit = ADMITTED;
         taker->take(taker, &s, "a commit passes the fence");
@@ -95,11 +108,11 @@ static void move_commit(const bool *on, struct state s, struct taker *taker)
         s.commit = DURABLE;
         s.written++;
         taker->take(taker, &s, "the commit becomes durable");
-    } else if (s.commit == DURABLE && (s.lease_ticks || !on[CONFIRM])) {
+    } else if (s.commit == DURABLE && (has_lease || !on[CONFIRM])) {
         s.commit = IDLE;
         s.acknowledged = s.written;
         bool is_missing = s.archived < s.written;
-        s.violation = is_at_rest(NULL, &s) && is_missing ? TWO_WRITERS : NONE;
+        s.violation = has_promoted(&s) && is_missing ? TWO_WRITERS : NONE;
         taker->take(taker, &s, "the commit is acknowledged");
     }
 }
@@ -158,6 +171,18 @@ static void archive(const bool *on, struct state s, struct taker *taker)
     taker->take(taker, &s, "the primary archives a file");
 }
 
+/* The look and the change are one step, because a later marker's writer finds the closure. */
+static void move_schedule(const bool *on, struct state s, struct taker *taker)
+{
+    if (s.schedule == ACTIVE) {
+        s.schedule = CLOSED;
+        taker->take(taker, &s, "the primary writes a closure");
+    } else if (s.schedule == CLOSED && (!s.marker || !on[LAST_LOOK])) {
+        s.schedule = ENDED;
+        taker->take(taker, &s, "the primary ends its schedule");
+    }
+}
+
 static void end_process(struct state s, enum life how, struct taker *taker)
 {
     s.life = (uint8_t)how;
@@ -201,10 +226,13 @@ static void move_standby(const bool *on, struct state s, int i, struct taker *ta
         s.wait_ticks[i] = LEASE_TICKS;
         taker->take(taker, &s, "the marker arrives");
     } else if (s.phases[i] == MARKED && s.marker == i + 1 && (s.has_final_file || has_waited)) {
+        if (on[CLOSE] && s.schedule != ACTIVE && !s.has_receipt)
+            return;
+
         bool must_have_all = is_handing_over || s.life == STOPPED;
         if (must_have_all && s.archived < s.acknowledged)
             s.violation = LOST_WRITE;
-        if (is_at_rest(NULL, &s))
+        if (has_promoted(&s))
             s.violation = TWO_WRITERS;
         s.phases[i] = PROMOTED;
         taker->take(taker, &s, "the standby applies the archive and is promoted");
@@ -222,10 +250,14 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         return;
 
     move_commit(model, *s, taker);
+    end_process(*s, KILLED, taker);
+    if (s->schedule == ENDED)
+        return;
+
     move_watcher(model, *s, taker);
     move_peer(model, *s, taker);
-    end_process(*s, KILLED, taker);
-    if (!is_at_rest(model, s)) /* The new primary reads no later file. */
+    move_schedule(model, *s, taker);
+    if (!has_promoted(s)) /* The new primary reads no later file. */
         archive(model, *s, taker);
 }
 
@@ -237,8 +269,9 @@ static void start(const void *model, void *state)
 static struct world world_at(int i)
 {
     if (i)
-        return (struct world){"blind", "a primary whose looks are stale", true, true, 42508};
-    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 46504};
+        return (struct world){"blind", "a primary whose looks are stale", true, true, 113144};
+    return (struct world){"promotion", "two writes, a primary and two standbys", true, true,
+                          122800};
 }
 
 static const void *make_model(int i, const bool *on)
@@ -255,6 +288,7 @@ static const struct planted planted[] = {
     {"promotion", {"wait"}, TWO_WRITERS},    {"promotion", {"drain"}, TWO_WRITERS},
     {"promotion", {"receipt"}, LOST_WRITE},  {"promotion", {"suspend"}, LOST_WRITE},
     {"promotion", {"round"}, LOST_WRITE},    {"promotion", {"borrow"}, TWO_WRITERS},
+    {"promotion", {"close"}, TWO_WRITERS},   {"promotion", {"last_look"}, TWO_WRITERS},
     {"blind", {"silence"}, TWO_WRITERS},
 };
 

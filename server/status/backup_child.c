@@ -1,5 +1,5 @@
 /* backup_child.c: starts and ends the node's cairnctl processes. */
-#include "server/backup/backup_child.h"
+#include "server/status/backup_child.h"
 
 #include "planner/catalog/database.h"
 #include "server/catalog/node_catalog.h"

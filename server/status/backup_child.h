@@ -1,7 +1,7 @@
 /* backup_child.h: the cairnctl processes that a node runs for backups and for following. A child
  * can hang in a file system or an object store without stopping the node. */
-#ifndef CAIRN_SERVER_BACKUP_BACKUP_CHILD_H
-#define CAIRN_SERVER_BACKUP_BACKUP_CHILD_H
+#ifndef CAIRN_SERVER_STATUS_BACKUP_CHILD_H
+#define CAIRN_SERVER_STATUS_BACKUP_CHILD_H
 
 #include "base/os/child_process.h"
 #include "server/session/session.h"

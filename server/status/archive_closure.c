@@ -1,0 +1,90 @@
+/* archive_closure.c: runs the process that writes the closure of an archive. */
+#include "server/status/archive_closure.h"
+
+#include "base/config/backup_schedule.h"
+#include "base/config/optimization.h"
+#include "base/utf8.h"
+#include "planner/catalog/cluster_role.h"
+#include "planner/catalog/cluster_setting.h"
+#include "server/status/backup_child.h"
+
+enum { POLL_MS = 20, NS_PER_MS = 1000000 };
+
+static bool is_for_standbys(const char *text, struct backup_schedule *out)
+{
+    struct err malformed;
+    return text && !backup_schedule_parse(text, out, &malformed) && out->has_indexes;
+}
+
+static bool is_same_archive(const struct backup_schedule *a, const struct backup_schedule *b)
+{
+    return strcmp(a->values[SCHEDULE_TO], b->values[SCHEDULE_TO]) == 0 &&
+           strcmp(a->values[SCHEDULE_ENDPOINT], b->values[SCHEDULE_ENDPOINT]) == 0;
+}
+
+/* Appends the line of the process (marker_watch.h) to `output`, unless a lease passes before it. */
+static int run_process(struct task *task, struct sql_node *node, const char *schedule,
+                       uint64_t generation, struct buf *output, struct err *err)
+{
+    /* The process does not connect to the node, so it needs no address. */
+    uint8_t input[16] = {};
+    store_le64(input, generation);
+    struct backup_command command = {"backup", schedule, "none", "--markers",
+                                     buf_reader_of(input, sizeof input)};
+    struct child_process child;
+    if (backup_child_start(task, node, command, &child, err))
+        return err->code;
+
+    int rc = 0;
+    int status = 0;
+    for (int64_t waited_ms = 0; !rc && waited_ms < OPTIMIZATION(write_lease_ms);
+         waited_ms += POLL_MS) {
+        if (child_process_poll(&child, output, &status))
+            return 0;
+        rc = task_sleep(task, (uint64_t)POLL_MS * NS_PER_MS, err);
+    }
+    backup_child_kill(task, &child);
+    return rc;
+}
+
+static int judge_answer(struct session *s, char *line, struct err *err)
+{
+    char *text = line;
+    const char *word = strsep(&text, "\t");
+    if (strcmp(word, "absent") == 0)
+        return 0;
+
+    if (strcmp(word, "found") == 0) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot end the archive, because a standby has been promoted");
+        return err_hint(err, "Repeat the command when this cluster has demoted itself.");
+    }
+
+    const char *reason = text ? text : "the archive does not answer";
+    session_notice(s, "WARNING", ERR_WARNING,
+                   "the standbys of the earlier archive could not be told that it has ended, so do "
+                   "not promote them: %.*s",
+                   (int)utf8_valid_prefix(reason, strcspn(reason, "\n")), reason);
+    return 0;
+}
+
+int archive_closure_write(struct task *task, struct session *s, const char *next, struct err *err)
+{
+    struct cluster_role role;
+    struct backup_schedule before;
+    struct backup_schedule after;
+    const char *current = cluster_setting(s->view.catalog, "backup_schedule");
+    cluster_role_read(s->view.catalog, &role);
+    if (role.kind != CLUSTER_PRIMARY || !is_for_standbys(current, &before))
+        return 0;
+    if (is_for_standbys(next, &after) && is_same_archive(&before, &after))
+        return 0;
+
+    struct buf output = {};
+    int rc = run_process(task, s->node, current, role.generation, &output, err);
+    buf_put_u8(&output, 0);
+    if (!rc)
+        rc = judge_answer(s, (char *)output.data, err);
+    buf_done(&output);
+    return rc;
+}
