@@ -133,7 +133,7 @@ for n in 1 2; do # One of these sessions moves to the second core.
 done
 exec 8<"$KEPT/lock"
 flock 8
-at 4 backup schedule "$KEPT" >/dev/null
+at 4 backup schedule "$KEPT" --key '' >/dev/null
 eventually is_waiting
 check 'inherited sockets' '' "$(find "/proc/$(run_pid)/fd" -lname 'socket:*')"
 has 'unschedule' 'schedule       none' "$(at 4 backup unschedule)"
