@@ -205,35 +205,37 @@ static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct
 /* ---- restrictions of the database ---- */
 
 /* Lists the restrictions that neither a dump nor migrate_roles.c copies. The arguments are a name
- * for the database, and whether a read-only default counts. It skips the parts of
- * information_schema that a new PostgreSQL database already hides. */
+ * for the database, whether a read-only default counts, and whether roles and privileges do. It
+ * skips the parts of information_schema that a new PostgreSQL database already hides. */
 #define RESTRICTIONS_SQL                                                                           \
     "WITH s AS (SELECT option_name AS name, option_value AS value FROM pg_db_role_setting"         \
     " JOIN pg_database d ON d.oid = setdatabase, pg_options_to_table(setconfig)"                   \
     " WHERE datname = current_database() AND setrole = 0) SELECT %s, phrase FROM ("                \
-    " SELECT format('sets %%s to %%s', name, value) FROM s"                                        \
-    " WHERE name IN ('role', 'session_authorization') AND value <> 'none'"                         \
-    " UNION ALL SELECT 'is read-only by default' FROM s WHERE %s"                                  \
+    " SELECT 'is read-only by default', false FROM s WHERE %s"                                     \
     " AND CASE name WHEN 'default_transaction_read_only' THEN value::boolean END"                  \
-    " UNION ALL SELECT format('defaults to %%s transactions', level) FROM pg_settings g,"          \
-    " coalesce((SELECT lower(value) FROM s WHERE s.name = g.name), reset_val) level"               \
-    " WHERE g.name = 'default_transaction_isolation' AND level !~ '^read'"                         \
-    " UNION ALL SELECT 'hides information_schema'"                                                 \
+    " UNION ALL SELECT format('defaults to %%s transactions', met), false FROM pg_settings g,"     \
+    " coalesce((SELECT lower(value) FROM s WHERE s.name = g.name), reset_val) level,"              \
+    " unnest(ARRAY['repeatable read', 'serializable']) met"                                        \
+    " WHERE g.name = 'default_transaction_isolation' AND level IN (met, 'serializable')"           \
+    " UNION ALL SELECT format('sets %%s to %%s', name, value), true FROM s"                        \
+    " WHERE name IN ('role', 'session_authorization') AND value <> 'none'"                         \
+    " UNION ALL SELECT 'hides information_schema', true"                                           \
     " WHERE NOT has_schema_privilege('public', 'information_schema', 'USAGE')"                     \
-    " UNION ALL SELECT 'hides information_schema.' || relname FROM pg_class"                       \
+    " UNION ALL SELECT 'hides information_schema.' || relname, true FROM pg_class"                 \
     " WHERE relnamespace = 'information_schema'::regnamespace AND relkind IN ('r', 'v')"           \
     " AND relname !~ '^(_pg|sql_parts$|transforms$)'"                                              \
-    " AND NOT has_table_privilege('public', oid, 'SELECT')) p (phrase)"                            \
-    " ORDER BY 2"
+    " AND NOT has_table_privilege('public', oid, 'SELECT')) p (phrase, concerns_roles)"            \
+    " WHERE %s OR NOT concerns_roles ORDER BY 2"
 
 static int compare_restrictions(struct migrate *m, struct loss_gate *gate, struct arena *arena,
                                 struct err *err)
 {
     /* The pause itself makes the source read-only. */
-    bool is_open = m->source_state == MIGRATE_OPEN;
+    const char *is_open = m->source_state == MIGRATE_OPEN ? "true" : "false";
+    const char *has_owners = m->omits_owners ? "false" : "true";
     const char *name = migrate_sql_quote(PQdb(m->target.conn), '\'', arena);
-    if (migrate_sql_run(&m->source, err, RESTRICTIONS_SQL, name, is_open ? "true" : "false") ||
-        migrate_sql_run(&m->target, err, RESTRICTIONS_SQL, name, "true"))
+    if (migrate_sql_run(&m->source, err, RESTRICTIONS_SQL, name, is_open, has_owners) ||
+        migrate_sql_run(&m->target, err, RESTRICTIONS_SQL, name, "true", has_owners))
         return err->code;
     add_surplus(gate, "database", &m->source, &m->target, arena);
     return 0;
@@ -251,7 +253,7 @@ int migrate_access_check(struct migrate *m, struct err *err)
     int rc = m->omits_owners ? 0 : compare_roles(m, &gate, &arena, err);
     if (!rc && !m->omits_owners && !m->is_reverse)
         rc = compare_login_rules(m, &gate, &arena, err);
-    if (!rc && !m->omits_owners && !m->is_reverse)
+    if (!rc && !m->is_reverse)
         rc = compare_restrictions(m, &gate, &arena, err);
     if (!rc && loss_gate_pass(&gate, err))
         rc = err_detail(

@@ -171,7 +171,7 @@ static int close_definer_routines(struct migrate *m, struct err *err)
     return migrate_sql_run(
         &m->target, err,
         "DO $$ DECLARE r regprocedure; BEGIN FOR r IN SELECT oid FROM pg_proc p WHERE prosecdef"
-        " AND proacl IS NULL AND oid >= 16384 AND NOT EXISTS (SELECT FROM pg_depend"
+        " AND oid >= 16384 AND NOT EXISTS (SELECT FROM pg_depend"
         " WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')"
         " LOOP EXECUTE format('REVOKE ALL ON ROUTINE %%s FROM PUBLIC', r); END LOOP; END $$");
 }

@@ -116,7 +116,12 @@ SOURCE=$SERVER/postgres
 old 'CREATE DATABASE bare'
 SOURCE=$SERVER/bare
 old "CREATE TABLE t (id int PRIMARY KEY); CREATE PROCEDURE wipe() SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM t'"
-imports 0 '' --database bare --once --no-owner
+q 'CREATE DATABASE bare' >/dev/null
+DB=bare q 'ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON ROUTINES TO shared' >/dev/null
+old "ALTER SYSTEM SET default_transaction_isolation = 'repeatable read'"
+sql "$SOURCE" -c 'SELECT pg_reload_conf()' >/dev/null
+imports 5 'defaults to repeatable read transactions' --database bare --no-owner --cutover --max-pause 60
+q 'ALTER DATABASE bare SET default_transaction_isolation = serializable' >/dev/null
 check 'no login can run it as a superuser' f "$(DB=bare q "SELECT has_function_privilege('public', 'wipe()', 'EXECUTE')")"
 old "BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'forgotten'"
 start_import --database bare --cutover --max-pause 60
