@@ -176,6 +176,20 @@ int backup_schedule_parse(const char *text, struct backup_schedule *out, struct 
     return check_destination(out, err) ? err->code : read_times(out, err);
 }
 
+bool backup_schedule_is_same_destination(const char *a, const char *b)
+{
+    while (*a || *b) {
+        size_t len = strcspn(a, "/");
+        if (len != strcspn(b, "/") || strncmp(a, b, len) != 0)
+            return false;
+        for (a += len; *a == '/'; a++)
+            a += a[1] == '.' && (!a[2] || a[2] == '/');
+        for (b += len; *b == '/'; b++)
+            b += b[1] == '.' && (!b[2] || b[2] == '/');
+    }
+    return true;
+}
+
 void backup_schedule_put(struct buf *text, enum backup_schedule_field field, const char *value)
 {
     buf_printf(text, "%s%s=", text->len ? " " : "", backup_schedule_field_name(field));

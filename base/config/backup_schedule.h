@@ -42,6 +42,8 @@ const char *backup_schedule_field_name(enum backup_schedule_field field);
 /* Fails with invalid_parameter_value (22023), and *out is then undefined. */
 int backup_schedule_parse(const char *text, struct backup_schedule *out,
                           struct err *err) MUST_CHECK;
+/* Repeated and trailing slashes, and "/./", make no difference. */
+bool backup_schedule_is_same_destination(const char *a, const char *b);
 /* Appends one pair to the text of a schedule. */
 void backup_schedule_put(struct buf *text, enum backup_schedule_field field, const char *value);
 /* Returns the first scheduled time after `time_us`. Both count from the Unix epoch. */

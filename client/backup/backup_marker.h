@@ -5,7 +5,7 @@
  * itself, and then writes a receipt with the same number into the folder "demoted". A standby
  * that has applied the final file of that cluster writes a *completion* into the folder "applied".
  *
- * A primary whose schedule ends writes a *closure* into the folder "closed". Its number is the time
+ * A cluster whose schedule ends writes a *closure* into the folder "closed". Its number is the time
  * in seconds since 1970, because the destination can be used and closed again.
  *
  * All have one line of text, which begins with "Cluster" and the ID of the writer. They are never

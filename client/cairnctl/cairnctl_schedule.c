@@ -157,21 +157,6 @@ static enum ctl_exit read_schedule(const struct ctl_arguments *a,
     return CTL_DONE;
 }
 
-/* Repeated and trailing slashes, and "/./", make no difference. */
-static bool is_same_destination(const char *a, const char *b)
-{
-    while (*a || *b) {
-        size_t len = strcspn(a, "/");
-        if (len != strcspn(b, "/") || strncmp(a, b, len) != 0)
-            return false;
-        for (a += len; *a == '/'; a++)
-            a += a[1] == '.' && (!a[2] || a[2] == '/');
-        for (b += len; *b == '/'; b++)
-            b += b[1] == '.' && (!b[2] || b[2] == '/');
-    }
-    return true;
-}
-
 /* Completes the options with those that the destination has. It asks a session, because a node's
  * status can be some seconds old. */
 static enum ctl_exit keep_options(const struct view *v, PGconn *conn, struct buf *text)
@@ -192,7 +177,7 @@ static enum ctl_exit keep_options(const struct view *v, PGconn *conn, struct buf
     if (status)
         return status;
 
-    if (is_same_destination(earlier.values[SCHEDULE_TO], v->arguments.operands[0]))
+    if (backup_schedule_is_same_destination(earlier.values[SCHEDULE_TO], v->arguments.operands[0]))
         return read_schedule(&v->arguments, &earlier, text);
 
     /* The other options describe the earlier destination, but a lost key would expose the rows. */

@@ -18,7 +18,7 @@ static bool is_for_standbys(const char *text, struct backup_schedule *out)
 
 static bool is_same_archive(const struct backup_schedule *a, const struct backup_schedule *b)
 {
-    return strcmp(a->values[SCHEDULE_TO], b->values[SCHEDULE_TO]) == 0 &&
+    return backup_schedule_is_same_destination(a->values[SCHEDULE_TO], b->values[SCHEDULE_TO]) &&
            strcmp(a->values[SCHEDULE_ENDPOINT], b->values[SCHEDULE_ENDPOINT]) == 0;
 }
 
@@ -47,14 +47,15 @@ static int run_process(struct task *task, struct sql_node *node, const char *sch
     return rc;
 }
 
-static int judge_answer(struct session *s, char *line, struct err *err)
+static int judge_answer(struct session *s, bool is_primary, char *line, struct err *err)
 {
     char *text = line;
     const char *word = strsep(&text, "\t");
-    if (strcmp(word, "absent") == 0)
+    bool has_marker = strcmp(word, "found") == 0;
+    if (strcmp(word, "absent") == 0 || (has_marker && !is_primary))
         return 0;
 
-    if (strcmp(word, "found") == 0) {
+    if (has_marker) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "cannot end the archive, because a standby has been promoted");
         return err_hint(err, "Repeat the command when this cluster has demoted itself.");
@@ -74,17 +75,18 @@ int archive_closure_write(struct task *task, struct session *s, const char *next
     struct backup_schedule before;
     struct backup_schedule after;
     const char *current = cluster_setting(s->view.catalog, "backup_schedule");
-    cluster_role_read(s->view.catalog, &role);
-    if (role.kind != CLUSTER_PRIMARY || !is_for_standbys(current, &before))
+    if (!is_for_standbys(current, &before))
         return 0;
     if (is_for_standbys(next, &after) && is_same_archive(&before, &after))
         return 0;
 
+    /* A standby closes its archive too, because it can become the primary later. */
     struct buf output = {};
+    cluster_role_read(s->view.catalog, &role);
     int rc = run_process(task, s->node, current, role.generation, &output, err);
     buf_put_u8(&output, 0);
     if (!rc)
-        rc = judge_answer(s, (char *)output.data, err);
+        rc = judge_answer(s, role.kind == CLUSTER_PRIMARY, (char *)output.data, err);
     buf_done(&output);
     return rc;
 }

@@ -18,7 +18,7 @@ schedule 4 first
 follow 5 first
 
 # ---- each way to leave an archive ----
-at 4 0 'keep=9d' backup schedule "$DIR/first" --keep 9d
+at 4 0 'keep=9d' backup schedule "$DIR/first/" --keep 9d
 check 'another option does not close the archive' 0 "$(count first closed)"
 schedule 4 second
 at 5 5 'the primary has stopped archiving there' standby promote

@@ -123,6 +123,7 @@ on 4 'INSERT INTO acked VALUES (-2)'
 switch 1 4 0 'promoted the standby'
 at 4 0 'following' standby follow "$DIR/west"
 eventually holds 4 "SELECT progress = 'waiting for the new primary''s archive' FROM cairn_stat_standby"
-at 4 0 'promoted to generation' standby promote
+at 4 5 'has stopped archiving there' standby promote
+at 4 0 'promoted to generation' standby promote --now
 check 'the old primary has kept them' 1 "$(on 4 'SELECT count(*) FROM acked WHERE id = -2')"
 end_rounds
