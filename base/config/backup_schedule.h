@@ -1,4 +1,4 @@
-/* backup_schedule.h: the value of the cluster setting backup_schedule (scheduled-backups.md).
+/* backup_schedule.h: the value of the cluster setting backup_schedule (backup-restore.md).
  *
  * The value is a list of name=value pairs that are separated by white space, such as
  * "to=/backups every=6h". A backslash makes the next character part of the value. The value has no

@@ -1,4 +1,4 @@
-/* cairnctl_schedule.h: the commands for scheduled backups (scheduled-backups.md). */
+/* cairnctl_schedule.h: the commands for scheduled backups (backup-restore.md). */
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SCHEDULE_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_SCHEDULE_H
 

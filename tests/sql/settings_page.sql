@@ -5,7 +5,7 @@
 \echo 'connection, or the file given with `cairnd --settings`. This page is generated from `pg_settings`.'
 \echo
 \echo '[ALTER SYSTEM](../operate/cluster-settings.md) changes a setting on all nodes. These settings exist only there: [`privileges`](../security/privileges.md), which is always `enforce`,'
-\echo '[`backup_schedule`](../operate/scheduled-backups.md), [`audit`](../security/audit.md), [`login_rules`](../security/authentication.md#login-rules), [`login_maps`](../security/central-login.md#user-name-maps) and'
+\echo '[`backup_schedule`](../operate/backup-restore.md#scheduled-backups), [`audit`](../security/audit.md), [`login_rules`](../security/authentication.md#login-rules), [`login_maps`](../security/central-login.md#user-name-maps) and'
 \echo '[`revoked_certificates`](../security/tls.md#after-a-leak).'
 \echo
 \echo '## Settings with an effect'

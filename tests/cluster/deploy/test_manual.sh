@@ -48,13 +48,13 @@ run_examples() {
 
 commands_page() {
     printf '# Commands\n\nThis page is generated from the `--help` of each program.\n'
+    printf '`cairnctl COMMAND --help` explains a command with its options and an example, and `cairnctl help --all` explains all of them.\n'
     for command in cairnd cairnctl cairnsql; do
         printf '\n## %s\n\n```\n' "$command"
         # shellcheck disable=SC2086 # The subcommand is a separate argument.
         "$BUILD"/$command --help
         printf '```\n'
     done
-    "$BUILD/cairnctl" help --all | awk -f tests/cluster/deploy/commands_page.awk
 }
 
 metrics_page() {
@@ -187,6 +187,12 @@ done <"$DIR/pages"
 public_names | LC_ALL=C sort -u >"$DIR/names"
 check "no released name is gone" "" "$(LC_ALL=C comm -23 tests/cluster/deploy/released_names.txt "$DIR/names")"
 
+unlisted_pages() {
+    for page in $(cd docs && find . -name '*.md' ! -path ./README.md | cut -c 3-); do
+        grep -qF "]($page)" docs/README.md || echo "$page"
+    done
+}
+check "the index lists every page" "" "$(unlisted_pages)"
 # shellcheck disable=SC2046 # The paths contain no spaces.
 check "all links resolve" "" "$(dead_links $(find . -name '*.md' ! -path './build/*' ! -path './tests/tidy/bad/*'))"
 make -s install-docs DESTDIR="$DIR/installed"
