@@ -151,7 +151,12 @@ promote() {
         for n in "$@"; do [ -n "$winners" ] || race "$n"; done
     fi
     check "seed $seed: the number of promoted standbys" 1 "$(echo "$winners" | wc -w)"
-    [ "${failed:?}" -eq 0 ] || { cat "$RUN"/said.* && end_rounds; }
+    if [ "${failed:?}" -ne 0 ]; then
+        cat "$RUN"/said.*
+        rm "$RUN/running"
+        [ "$fault" != pause ] || resume "$old" # The cleanup would wait for a paused node.
+        end_rounds
+    fi
     primary=$winners
     await_write "$primary"
 
