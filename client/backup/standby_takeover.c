@@ -147,7 +147,7 @@ static void note_life(struct standby_takeover *t, struct standby_look look)
 }
 
 /* The primary never reads the archive of a standby, and neither does that standby when it is
- * promoted itself. A marker there would therefore stop nobody. */
+ * promoted itself. A marker there would therefore stop no writer. */
 static int refuse_indirect_source(struct err *err)
 {
     err_set(err, ERR_OBJECT_IN_USE,

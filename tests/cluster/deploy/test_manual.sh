@@ -151,7 +151,7 @@ compare() {
 
 # The names that programs and scripts can depend on, one on each line.
 public_names() {
-    commands_page | grep -o -e '--[a-z][a-z-]*' | sed 's/^/flag /'
+    { commands_page && "$BUILD/cairnctl" help --all; } | grep -o -e '--[a-z][a-z-]*' | sed 's/^/flag /'
     metrics_page | sed -n 's/^| `\([a-z_]*\)`.*/metric \1/p'
     sql "$url" -c "SELECT 'setting ' || name FROM pg_settings" \
         -c "SELECT 'function ' || proname FROM pg_proc WHERE proname LIKE 'cairn\\_%'"
