@@ -207,6 +207,7 @@ int security_open(struct task *task, struct node *node, struct err *err)
     mutex_init(&s->login.hashing);
     mutex_init(&s->login.signing);
     node->sql.login = config->is_secure ? &s->login : NULL;
+    node->sql.is_half_secured = !config->is_secure;
     if (config->join_secret_file)
         return load_join_secret(task, node, err);
     if (config->token)

@@ -64,6 +64,7 @@ struct sql_node {
     _Atomic bool is_initializing, is_about_to_stop;
     const struct env_local *local;
     _Atomic bool is_store_noexec; /* The node could not load its copies of ICU libraries. */
+    bool is_half_secured;         /* It has a token or certificates, but runs with --insecure. */
     _Atomic bool reload_asked;    /* the settings file is to be read again */
     char sql_address[120];        /* inet_server_addr, /status */
     const char *store_path;

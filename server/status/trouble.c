@@ -32,7 +32,7 @@ const char *trouble_name(enum trouble_kind kind)
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
         "lag", "link", "certificate", "backup", "write_stall", "replication", "standby",
-        "placement", "stale_index", "icu_copy"};
+        "placement", "stale_index", "icu_copy", "insecure"};
     return names[kind];
 }
 
@@ -327,6 +327,10 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
         list_clock(node, &t);
         if (node->login)
             list_certificate(node->login, &t);
+        if (node->is_half_secured)
+            snprintf(add(&t, TROUBLE_INSECURE)->text, sizeof t.list->text,
+                     "this node still admits every client; once all nodes have the certificate "
+                     "authority, restart it without --insecure");
         list_disk(task, node, &t);
         if (store_stall_is_lasting(node->store))
             snprintf(add(&t, TROUBLE_WRITE_STALL)->text, sizeof t.list->text,

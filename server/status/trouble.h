@@ -30,6 +30,7 @@
  *     placement   the replicas of a tablespace are not where its policy demands
  *     stale_index the node does not read an index, because other libraries have computed its keys
  *     icu_copy    the store is mounted with noexec, so its copy of an ICU library is useless
+ *     insecure    securing the cluster has begun, but the node still admits every client
  */
 #ifndef CAIRN_SERVER_STATUS_TROUBLE_H
 #define CAIRN_SERVER_STATUS_TROUBLE_H
@@ -61,6 +62,7 @@ enum trouble_kind {
     TROUBLE_PLACEMENT,
     TROUBLE_STALE_INDEX,
     TROUBLE_ICU_COPY,
+    TROUBLE_INSECURE,
     TROUBLE_KINDS
 };
 

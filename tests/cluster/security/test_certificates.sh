@@ -105,9 +105,12 @@ roll() {
 }
 roll --insecure --token "$token"
 for n in 1 2 3; do said $n "the cluster's certificate authority"; done
+open_nodes() { at 1 status | grep -c 'still admits every client'; }
+check 'the status names each node that is still open' 3 "$(open_nodes)"
 cp -r "$DIR/n1/certs" "$DIR/drawer"
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/own"
 roll --certs "$DIR/own"
+check 'no node is open' 0 "$(open_nodes)"
 check 'secure now' 't|enforce|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), current_setting('privileges'), count(*) >= 6 FROM u")"
 has 'no key to sign with' 'does not have the CA key' "$(at 1 token new)"
 
