@@ -187,16 +187,25 @@ static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct
                         "SELECT has_table_privilege('pg_hba_file_rules', 'SELECT')"
                         " AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"))
         return err->code;
-    if (!migrate_sql_is_true(s, 0, 0))
-        return 0;
+    bool is_readable = migrate_sql_is_true(s, 0, 0);
 
     if (migrate_sql_run(&m->target, err, "%s", is_local_sql))
         return err->code;
+    bool is_local = migrate_sql_is_true(&m->target, 0, 0);
     const char *sql = arena_printf(arena, "%s%s%s", restricted_logins_sql,
-                                   migrate_sql_is_true(&m->target, 0, 0) ? "true" : "false",
-                                   restricted_logins_tail_sql);
+                                   is_local ? "true" : "false", restricted_logins_tail_sql);
+    if (migrate_sql_run(&m->target, err, "%s", sql))
+        return err->code;
 
-    if (migrate_sql_run(s, err, "%s", sql) || migrate_sql_run(&m->target, err, "%s", sql))
+    /* Rules that restrict any login show that the operator has considered the source's. */
+    if (!is_readable) {
+        if (!is_local && !PQntuples(m->target.result))
+            loss_gate_add(gate, "any restrictions in pg_hba.conf, which the source's user may not "
+                                "read; Cairn admits every role with its password from any address");
+        return 0;
+    }
+
+    if (migrate_sql_run(s, err, "%s", sql))
         return err->code;
     add_surplus(gate, "role", s, &m->target, arena);
     return 0;

@@ -110,6 +110,7 @@ said 'which defaults to serializable transactions only in'
 check 'an earlier right to create is revoked' f "$(DB=near q "SELECT has_schema_privilege('public', 'public', 'CREATE')")"
 SOURCE=postgresql://keeper@${SERVER#*@}/owned
 imports 5 '"shared", which has a password of its own only in Cairn' --database owned --cutover --max-pause 60
+said "any restrictions in pg_hba.conf, which the source's user may not read"
 
 # ---- a routine without its owner, and a prepared transaction that holds up the copy ----
 SOURCE=$SERVER/postgres
