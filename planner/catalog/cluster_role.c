@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "planner/catalog/cluster_recovery.h"
+#include "planner/catalog/cluster_mark.h"
 #include "planner/catalog/cluster_setting.h"
 
 #define PREFIX "cluster_role_"
@@ -122,8 +122,7 @@ void cluster_role_store(struct cat_object *cluster, const struct cluster_role *r
     cluster->settings = arena_array(cluster->arena, struct cat_setting, old_count + FIELD_COUNT);
     cluster->n_settings = 0;
     for (uint32_t i = 0; i < old_count; i++)
-        if (!cluster_role_owns_setting(old[i].name) ||
-            strcmp(old[i].name, CLUSTER_RECOVERY_SETTING) == 0)
+        if (!cluster_role_owns_setting(old[i].name) || cluster_mark_owns_setting(old[i].name))
             cluster->settings[cluster->n_settings++] = old[i];
     const char *base = (const char *)role;
     add_number(cluster, "kind", role->kind);

@@ -28,7 +28,7 @@
 #include "server/session/session_admission.h"
 #include "server/status/backup_groups.h"
 #include "server/status/backup_status.h"
-#include "server/status/encryption.h"
+#include "server/status/encryption_rule.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_hold.h"
@@ -271,7 +271,7 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
                       (needs_all || store_level(c->s->node->store) >= BACKUP_PARTIAL_LEVEL);
     if (in->bad || c->restore || !is_allowed)
         return refuse_request(err);
-    if (!c->keeper && !c->has_key && encryption_check_plain_backup(c->task, c->s->node, err))
+    if (!c->keeper && !c->has_key && encryption_rule_check_plain_backup(c->task, c->s->node, err))
         return err->code;
 
     if (!c->keeper)

@@ -3,7 +3,7 @@
 
 #include "base/encoding/row_inherit.h"
 #include "base/runtime/fan_out.h"
-#include "planner/catalog/cluster_recovery.h"
+#include "planner/catalog/cluster_mark.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/role.h"
 #include "server/backup/backup.h"
@@ -36,7 +36,7 @@ static int put_mark(struct ddl *d, bool is_pending, struct err *err)
 
     struct cat_object *new =
         old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
-    cluster_recovery_store(new, is_pending);
+    cluster_mark_set(new, CLUSTER_MARK_RECOVERS, is_pending ? "1" : NULL);
     return ddl_put(d, old, new, err);
 }
 
@@ -74,7 +74,7 @@ bool prepared_recover_is_due(struct sql_node *node)
     struct cluster_role role;
     cluster_role_read(catalog, &role);
     bool is_due = catalog && role.kind == CLUSTER_PRIMARY &&
-                  cluster_recovery_is_pending(catalog_find(catalog, OID_CLUSTER));
+                  cluster_mark_get(catalog_find(catalog, OID_CLUSTER), CLUSTER_MARK_RECOVERS);
     catalog_unref(catalog);
     return is_due;
 }

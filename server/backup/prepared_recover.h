@@ -3,7 +3,7 @@
  *
  *     the restore or the promotion commits with a mark ──> prepare each image ──> remove the mark
  *
- * While the mark is set (planner/catalog/cluster_recovery.h), the nodes refuse writes, so no
+ * While the mark is set (planner/catalog/cluster_mark.h), the nodes refuse writes, so no
  * session can take a row that an image locks. An image is read under the lock on its name, and
  * stays until its transaction ends. Any node can therefore continue after a failure, and none
  * prepares a transaction twice.

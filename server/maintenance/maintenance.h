@@ -98,4 +98,10 @@ void vector_watch_destroy(struct task *task, struct vector_watch *watch);
  * fiber that finishes it. *fiber is NULL at first, and the caller ends it with task_shut_down. */
 void prepared_watch_tick(struct task *task, struct sql_node *node, struct task **fiber);
 
+/* ---- encrypted nodes (encryption_watch.c) ---- */
+
+/* Called every second. Once the catalog's list of encrypted nodes needs a change by this node, it
+ * starts the fiber that keeps the list current. *fiber is as for prepared_watch_tick. */
+void encryption_watch_tick(struct task *task, struct sql_node *node, struct task **fiber);
+
 #endif

@@ -781,6 +781,7 @@ static void stop_all(struct task *task, struct node *node)
     cancel_background_work(node);
     backup_scheduler_stop(task, node->backups);
     task_shut_down(task, node->prepared_watch);
+    task_shut_down(task, node->encryption_watch);
     if (node->http)
         http_stop(task, node->http);
     if (node->local_listener)
@@ -909,6 +910,8 @@ static void serve(struct task *task, struct node *node)
         stamp_watch_tick(task, node->stamp_watch);
         vector_watch_tick(task, node->vector_watch);
         prepared_watch_tick(task, &node->sql, &node->prepared_watch);
+        if (node->config.local) /* The backups of a simulation are not files. */
+            encryption_watch_tick(task, &node->sql, &node->encryption_watch);
         reference_watch_tick(task, &node->sql);
         if (node->vector_cache)
             vector_method()->cache_expire(node->vector_cache, env_mono_ns(task->env));

@@ -101,7 +101,7 @@ struct node {
     struct task *role_watch;
     struct vector_watch *vector_watch;
     struct leader_workers *workers;
-    struct task *prepared_watch;
+    struct task *prepared_watch, *encryption_watch;
     struct task *grower; /* maintenance.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task;   /* main fiber, while it sleeps */

@@ -15,7 +15,7 @@
 #include "server/session/pg_setting.h"
 #include "server/status/archive_closure.h"
 #include "server/status/backup_directory.h"
-#include "server/status/encryption.h"
+#include "server/status/encryption_rule.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/place_policy.h"
@@ -68,7 +68,8 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
     if (backup_schedule_parse(value, schedule, err) || check_schedule_version(d, schedule, err))
         return err->code;
 
-    if (!*schedule->values[SCHEDULE_KEY] && encryption_check_plain_backup(d->task, d->s->node, err))
+    if (!*schedule->values[SCHEDULE_KEY] &&
+        encryption_rule_check_plain_backup(d->task, d->s->node, err))
         return err->code;
     bool has_witness;
     if (backup_directory_check(d->task, d->s->node, schedule->values[SCHEDULE_TO], &has_witness,
@@ -310,6 +311,8 @@ int ddl_check_restored_protection(struct ddl *d, const struct cat_object *saved,
     bool is_revocation = strcmp(name, "revoked_certificates") == 0;
     bool protects = strcmp(name, "login_rules") == 0 || strcmp(name, "login_maps") == 0 ||
                     strcmp(name, "audit") == 0 || (is_revocation && *setting->value);
+    if (strcmp(name, "login_rules") == 0 && !d->s->node->login)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "this node runs with --insecure");
     if (!protects || (here && strcmp(here, setting->value) == 0))
         return 0;
 

@@ -1,7 +1,7 @@
 /* session_standby.c: applies the cluster's role to a node and its sessions. */
 #include "server/session/session_standby.h"
 
-#include "planner/catalog/cluster_recovery.h"
+#include "planner/catalog/cluster_mark.h"
 #include "server/session/row_id.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
@@ -11,7 +11,7 @@ void sql_node_follow_role(struct sql_node *node, const struct cat_object *cluste
     struct cluster_role role;
     cluster_role_of(cluster, &role);
     /* No session may write before the prepared transactions have their locks again (K9). */
-    if (role.kind == CLUSTER_PRIMARY && cluster_recovery_is_pending(cluster))
+    if (role.kind == CLUSTER_PRIMARY && cluster_mark_get(cluster, CLUSTER_MARK_RECOVERS))
         role.kind = CLUSTER_DEMOTED;
     if (atomic_load(&node->role) == role.kind)
         return;

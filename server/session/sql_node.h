@@ -65,6 +65,7 @@ struct sql_node {
     const struct env_local *local;
     _Atomic bool is_store_noexec; /* The node could not load its copies of ICU libraries. */
     bool is_half_secured;         /* It has a token or certificates, but runs with --insecure. */
+    bool is_plain_by_choice;      /* It runs with --store-key none. */
     _Atomic bool reload_asked;    /* the settings file is to be read again */
     char sql_address[120];        /* inet_server_addr, /status */
     const char *store_path;

@@ -10,11 +10,11 @@
 #include "base/mem.h"
 #include "server/monitor/history/journal.h"
 #include "server/monitor/ledger.h"
-#include "storage/tablet/node_fan_out.h"
+#include "storage/tablet/store.h"
 #include "storage/tablet/store_reencrypt.h"
 
 enum { METHOD_ENCRYPTION = 190 };
-enum { IS_ON = 1, IS_RENEWED = 2, IS_REWRITING = 4, HAS_CHANGED = 8 };
+enum { IS_ON = 1, IS_RENEWED = 2, IS_REWRITING = 4, HAS_CHANGED = 8, IS_DECLINED = 16 };
 /* The RPC timeout. An external key command may take up to half of it. */
 #define ANSWER_NS (UINT64_C(60) * 1000000000)
 /* A backup waits no longer for a node that may just have failed. */
@@ -90,6 +90,7 @@ int encryption_open(struct task *task, struct sql_node *node, const struct store
     struct encryption *e = mem_zalloc(1, sizeof *e);
     e->node = node;
     e->config = *config;
+    node->is_plain_by_choice = config->is_declined;
     mutex_init(&e->writing);
     if (open_keys(task, e, dir, err)) {
         free(e);
@@ -218,7 +219,7 @@ static int serve_command(struct task *task, void *ctx, const struct rpc_in *in, 
     const struct store_file_keys *keys = &q.report.keys;
     const uint32_t numbers[] = {q.report.key_number, keys->files, keys->plain, keys->older,
                                 keys->unread};
-    buf_put_u8(&out->msg, q.report.flags);
+    buf_put_u8(&out->msg, q.report.flags | (e->config.is_declined ? IS_DECLINED : 0));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         buf_put_le32(&out->msg, numbers[i]);
     if (q.failure.code)
@@ -268,10 +269,13 @@ static int ask(struct task *task, struct sql_node *node, uint32_t to, const uint
     return rc;
 }
 
-/* Fails if the node answers that its store is encrypted. */
-static int check_node_plain(struct task *task, void *arg, uint32_t to, struct err *err)
+enum encryption_choice encryption_ask_choice(struct task *task, struct sql_node *node, uint32_t to)
 {
-    struct sql_node *node = arg;
+    if (to == store_node_id(node->store) && keyring_of(node->env))
+        return ENCRYPTION_CHOICE_KEY;
+    if (to == store_node_id(node->store))
+        return node->is_plain_by_choice ? ENCRYPTION_CHOICE_PLAIN : ENCRYPTION_CHOICE_NONE;
+
     const uint8_t msg[] = {ENCRYPTION_STATUS, true};
     struct rpc_call call = {.to = to,
                             .method = METHOD_ENCRYPTION,
@@ -281,27 +285,15 @@ static int check_node_plain(struct task *task, void *arg, uint32_t to, struct er
                             .timeout_ns = INQUIRY_NS};
     struct rpc_reply reply;
     struct err lost;
-    bool is_encrypted = false;
-    if (to == store_node_id(node->store)) {
-        is_encrypted = keyring_of(node->env);
-    } else if (store_node_alive(node->store, to) &&
-               !rpc_call(task, node->rpc, &call, &reply, &lost)) {
-        struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
-        is_encrypted = buf_take_u8(&in) & IS_ON;
-        rpc_reply_done(&reply);
-    }
-    if (!is_encrypted)
-        return task_check(task, err);
+    if (!store_node_alive(node->store, to) || rpc_call(task, node->rpc, &call, &reply, &lost))
+        return ENCRYPTION_CHOICE_UNKNOWN;
 
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "the backup needs a key, because the store of node %u is encrypted", to);
-    return err_hint(err, "Make a key with \"openssl rand -hex 32\", and give it with --key "
-                         "file:PATH. A backup that has no key yet needs a new directory.");
-}
-
-int encryption_check_plain_backup(struct task *task, struct sql_node *node, struct err *err)
-{
-    return node_fan_out(task, "encryption", store_nodes(node->store), check_node_plain, node, err);
+    struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
+    uint8_t flags = buf_take_u8(&in);
+    rpc_reply_done(&reply);
+    if (flags & IS_ON)
+        return ENCRYPTION_CHOICE_KEY;
+    return flags & IS_DECLINED ? ENCRYPTION_CHOICE_PLAIN : ENCRYPTION_CHOICE_NONE;
 }
 
 static const char *truth(bool value)

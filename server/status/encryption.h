@@ -35,10 +35,14 @@ void encryption_serve(struct encryption *e);
  * it after RPC has stopped and before the store closes. */
 void encryption_close(struct task *task, struct encryption *e);
 
-/* Fails with object_not_in_prerequisite_state (55000) if the store of any node that answers is
- * encrypted. A backup must then have a key. */
-int encryption_check_plain_backup(struct task *task, struct sql_node *node,
-                                  struct err *err) MUST_CHECK;
+/* What the operator has given a node with --store-key. */
+enum encryption_choice {
+    ENCRYPTION_CHOICE_UNKNOWN, /* The node does not answer. */
+    ENCRYPTION_CHOICE_NONE,
+    ENCRYPTION_CHOICE_PLAIN,
+    ENCRYPTION_CHOICE_KEY,
+};
+enum encryption_choice encryption_ask_choice(struct task *task, struct sql_node *node, uint32_t to);
 
 enum encryption_verb { ENCRYPTION_STATUS, ENCRYPTION_ROTATE, ENCRYPTION_REWRITE };
 
