@@ -64,8 +64,10 @@ host all all all $POSTGRES_HOST_AUTH_METHOD" <<<"ALTER SYSTEM SET login_rules = 
 }
 
 restore() {
+    local accepts=()
+    [ "$CAIRN_RESTORE_ACCEPT_LOSS" != true ] || accepts=(--accept-loss)
     cairnctl restore "$1" ${CAIRN_RESTORE_AS_OF:+--as-of "$CAIRN_RESTORE_AS_OF"} \
-        ${CAIRN_RESTORE_KEY:+--key "$CAIRN_RESTORE_KEY"}
+        ${CAIRN_RESTORE_KEY:+--key "$CAIRN_RESTORE_KEY"} "${accepts[@]}"
 }
 
 # The variables that a script sets reach the later scripts, but its `set -u` or `set +e` must not.

@@ -9,6 +9,7 @@
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/backup/restore/origin_rows.h"
+#include "server/backup/restore/restore_access.h"
 #include "server/backup/restore/restore_prepared.h"
 #include "server/backup/restore/restore_table.h"
 #include "server/backup/restore/restore_tablespace.h"
@@ -21,6 +22,7 @@
 #include "server/schema/rows/likely_schemas.h"
 #include "server/sequence/sequence.h"
 #include "server/session/row_id.h"
+#include "server/status/encryption_rule.h"
 #include "storage/tablet/store.h"
 
 enum { TICK_OBJECT = 200 };
@@ -114,10 +116,24 @@ static void plan_protections(struct restore_plan *p)
     }
 }
 
+static int plan_encryption(struct restore_plan *p, struct err *err)
+{
+    /* The cluster's own backup has no rows that its nodes may not hold. */
+    const struct cat_object *saved = restore_plan_saved(p, OID_CLUSTER);
+    struct err reason;
+    if (!p->request->is_same_cluster &&
+        encryption_rule_check_copy(p->d->task, p->d->s->node, saved, &reason))
+        restore_plan_lose(p, "the encryption at rest, because %s", reason.message);
+    return task_check(p->d->task, err);
+}
+
 static int plan_objects(struct restore *r, struct err *err)
 {
     const struct restore_request *request = r->plan.request;
     const struct cat_object *obj;
+    if (plan_encryption(&r->plan, err))
+        return err->code;
+
     if (request->scope == RESTORE_CLUSTER) {
         for (size_t at = 0; (obj = restore_plan_next(request->backup, &at));)
             if (obj->oid != OID_CLUSTER)
@@ -129,6 +145,7 @@ static int plan_objects(struct restore *r, struct err *err)
                                            : restore_table_plan(&r->plan, err))
         return err->code;
     restore_plan_add_roles(&r->plan);
+    restore_access_check(&r->plan);
     restore_prepared_plan(&r->plan);
     return 0;
 }

@@ -14,6 +14,7 @@
 #include "planner/catalog/role.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
+#include "server/backup/restore/restore_access.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/type/ddl_type.h"
 #include "storage/kv_cluster_version.h"
@@ -180,94 +181,6 @@ static void list_roles(struct cat_object *obj, struct intmap *named)
     }
 }
 
-/* Adds the backup's roles that inherit from one in the map, directly or through others. */
-static void add_saved_members(const struct restore_plan *p, struct intmap *roles)
-{
-    struct cat_object *obj;
-    for (size_t count = 0; count != roles->count;) {
-        count = roles->count;
-        for (size_t at = 0; (obj = restore_plan_next(p->request->backup, &at));) {
-            task_tick(p->d->task, 1);
-            for (uint32_t i = 0; obj->role && i < obj->role->n_memberships; i++) {
-                const struct cat_membership *m = &obj->role->memberships[i];
-                bool inherits =
-                    m->always_inherits || (!m->never_inherits && !obj->role->no_inherit);
-                if (inherits && intmap_get(roles, m->role))
-                    intmap_put(roles, obj->oid, obj);
-            }
-        }
-    }
-}
-
-/* A restrictive policy names `group`, so a role that lacks its membership here sees more rows. */
-static void check_restricted_members(struct restore_plan *p, uint32_t group,
-                                     const struct cat_object *policy)
-{
-    const struct cat_object *here = restore_plan_find_role(p, group), *member;
-    bool is_same_group = here && here->oid == group && p->request->is_same_cluster;
-
-    struct intmap members;
-    intmap_init(&members);
-    intmap_put(&members, group, (void *)policy);
-    add_saved_members(p, &members);
-    for (size_t at = 1; (member = restore_plan_next(&members, &at));) {
-        const struct cat_object *role = restore_plan_find_role(p, member->oid);
-        /* If the cluster still has both roles, the membership has been revoked on purpose. */
-        if (is_same_group && role && role->oid == member->oid)
-            continue;
-
-        bool is_free = role ? !here || !role_acts_as(p->d->view, role->oid, here->oid)
-                            : restore_plan_has(p, member->oid);
-        if (is_free)
-            restore_plan_lose(p,
-                              "the effect of restrictive policy \"%s\" on role \"%s\", which is "
-                              "not a member of \"%s\" here",
-                              policy->name, member->name,
-                              (here ? here : restore_plan_saved(p, group))->name);
-    }
-    intmap_done(&members);
-}
-
-static void check_restrictions(struct restore_plan *p)
-{
-    struct cat_object *obj;
-    struct intmap checked;
-    intmap_init(&checked);
-    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
-        for (uint32_t i = 0; obj->policy && obj->policy->restrictive && i < obj->policy->n_roles;
-             i++) {
-            uint32_t group = obj->policy->roles[i];
-            if (group == ROLE_PUBLIC || intmap_get(&checked, group))
-                continue;
-            intmap_put(&checked, group, obj);
-            check_restricted_members(p, group, obj);
-        }
-    }
-    intmap_done(&checked);
-}
-
-/* `here` gets the privileges of `saved`. With BYPASSRLS, it would see rows that were hidden. */
-static void check_bypass(struct restore_plan *p, const struct cat_object *saved,
-                         const struct cat_object *here)
-{
-    /* If it is the same role, it has been changed on purpose. A superuser gains nothing. */
-    bool is_same_role = p->request->is_same_cluster && here->oid == saved->oid;
-    bool could_bypass = saved->role->bypass_rls || saved->role->superuser;
-    if (is_same_role || could_bypass || !here->role->bypass_rls || here->role->superuser)
-        return;
-
-    const struct cat_object *obj;
-    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
-        if (obj->relation && obj->relation->row_security) {
-            restore_plan_lose(p,
-                              "the effect of row security, as on \"%s\", on role \"%s\", which "
-                              "has BYPASSRLS here",
-                              obj->name, here->name);
-            return;
-        }
-    }
-}
-
 void restore_plan_add_roles(struct restore_plan *p)
 {
     struct cat_object *obj;
@@ -286,7 +199,7 @@ void restore_plan_add_roles(struct restore_plan *p)
         const struct cat_object *here = restore_plan_find_role(p, obj->oid);
         const struct cat_object *user = intmap_get(&named, obj->oid);
         if (user && here)
-            check_bypass(p, obj, here);
+            restore_access_check_role(p, obj, here);
 
         if (!user) { /* It can still own large objects. */
             cat_numbers_put(&p->numbers, obj->oid, here ? here->oid : OID_ROLE_CAIRN);
@@ -304,7 +217,6 @@ void restore_plan_add_roles(struct restore_plan *p)
         }
     }
     intmap_done(&named);
-    check_restrictions(p);
 }
 
 /* ---- OIDs ---- */

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/deparse/partition.h"
@@ -16,6 +17,7 @@
 #include "server/backup/restore/restore_match.h"
 #include "server/backup/restore/restore_names.h"
 #include "server/backup/restore/restore_uses.h"
+#include "server/schema/common/ddl_builtin.h"
 #include "server/schema/common/ddl_class.h"
 #include "server/schema/index/ddl_index.h"
 #include "server/schema/rows/likely_schemas.h"
@@ -483,6 +485,21 @@ static void list_extension_members(struct restore_plan *p)
             intmap_put(&p->extensions, obj->parent_oid, (void *)extension);
 }
 
+/* The privileges on the compiled-in members of an extension are stored in holders (acl.h). */
+static void add_extension_holders(struct restore_plan *p)
+{
+    const struct cat_object *extension, *holder;
+    for (size_t i = 0; (extension = restore_plan_next(&p->objects, &i));) {
+        uint32_t number = cat_extension_number(extension);
+        for (size_t at = 0; number && (holder = restore_plan_next(p->request->backup, &at));
+             task_tick(p->d->task, 1)) {
+            const struct extension *owner = ddl_builtin_find_extension(holder);
+            if (owner && owner->number == number && holder->db_oid == extension->db_oid)
+                restore_plan_add(p, holder);
+        }
+    }
+}
+
 static bool keeps_names(const struct restore_plan *p)
 {
     const struct restore_request *request = p->request;
@@ -547,6 +564,7 @@ int restore_table_plan(struct restore_plan *p, struct err *err)
         if (obj->function)
             note_original_schema(p, obj);
     add_attached(&s);
+    add_extension_holders(p);
     if (p->keeps_names && p->request->is_same_cluster && note_subscriptions(&s, err))
         return err->code;
     return restore_names_choose(p, err);

@@ -100,14 +100,19 @@ int ddl_builtin_lock(struct ddl *d, const struct func_info *func, const struct c
     return 0;
 }
 
+const struct extension *ddl_builtin_find_extension(const struct cat_object *obj)
+{
+    bool holds_member = obj->class_oid == CLASS_ACL_HOLDER &&
+                        (obj->name[0] == ACL_OF_FUNCTION || obj->name[0] == ACL_OF_TYPE);
+    return holds_member ? extension_of((uint32_t)strtoul(obj->name + 1, NULL, 10)) : NULL;
+}
+
 int ddl_builtin_drop_holders(struct ddl *d, const struct cat_object *extension, struct err *err)
 {
     const struct extension *x = extension_named(extension->name);
     const struct cat_object *holder;
     for (uint64_t at = 0; x && (holder = catalog_view_next(d->view, CLASS_ACL_HOLDER, &at));) {
-        if ((holder->name[0] == ACL_OF_FUNCTION || holder->name[0] == ACL_OF_TYPE) &&
-            extension_of((uint32_t)strtoul(holder->name + 1, NULL, 10)) == x &&
-            ddl_put(d, holder, NULL, err))
+        if (ddl_builtin_find_extension(holder) == x && ddl_put(d, holder, NULL, err))
             return err->code;
     }
     return 0;

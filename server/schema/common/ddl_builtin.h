@@ -24,5 +24,7 @@ int ddl_builtin_lock(struct ddl *d, const struct func_info *func, const struct c
 /* Drops the holders of the members of an extension that is being dropped. */
 int ddl_builtin_drop_holders(struct ddl *d, const struct cat_object *extension,
                              struct err *err) MUST_CHECK;
+/* Returns the compiled-in extension for one of whose members `obj` is the holder, or NULL. */
+const struct extension *ddl_builtin_find_extension(const struct cat_object *obj);
 
 #endif

@@ -52,6 +52,22 @@ check 'a schedule with a key' 0 $?
 check 'only the first schedule has rows in plain text' "$DIR/shared/backups" \
     "$(grep -rla CARD-4111 "$DIR/shared" | sed 's|/[^/]*/[^/]*$||' | sort -u)"
 
+node_up 4 --insecure --store-key "file:$DIR/key"
+said 4 '^ready'
+ask 4 'CREATE TABLE foreign_card (number text)'
+is_refused() {
+    at 4 backup create "$DIR/foreign" --key "file:$DIR/key" --pace 100 &&
+        at 3 restore "$DIR/foreign" --key "file:$DIR/key" --table foreign_card --dry-run | grep 'but node [12] has no key'
+}
+eventually is_refused
+node_down 4
+
+node_down 3
+eventually ask 1 'SELECT count(*) FROM card'
+has 'the only encrypted node is down' 'the store of node 3 is encrypted' "$(at 1 backup create "$DIR/shared/down")"
+start 3 --store-key "file:$DIR/key"
+said 3 '^ready'
+
 # ---- a repeated declaration ----
 declares() { # NAME OPTIONS NODE ARGUMENT...
     name=$1 options=$2 node=$3
