@@ -86,7 +86,12 @@ enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };
 #define STANDBY_STARTING "starting"
 /* The error begins with one of these texts if FOLLOW lacks the confirmation to replace the data. */
 #define STANDBY_OTHER_HISTORY "the archive belongs to the unrelated cluster"
-#define STANDBY_AHEAD "the new primary was promoted with older data than this standby has"
+#define STANDBY_AHEAD "the source has older data than this standby"
+/* This error ends by itself if the source catches up. */
+#define STANDBY_AHEAD_SO_FAR STANDBY_AHEAD ", and is a standby too"
+
+/* If a session has this setting, a schedule ends although its standbys cannot be told. */
+#define STANDBY_ACCEPT_LOSS_SETTING "cairn.accept_loss"
 
 /* It is encoded in this order, with a u64 for each number and flag, and with sized texts. */
 struct standby_state {

@@ -23,13 +23,8 @@ static void print_line(const char *word, const char *text)
     fflush(stdout);
 }
 
-static int look(struct watch *w, struct err *err)
+static int find_successor(struct watch *w, struct err *err)
 {
-    struct timespec now;
-    char began_ns[24];
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    snprintf(began_ns, sizeof began_ns, "%lld", now.tv_sec * 1000000000LL + now.tv_nsec);
-
     char writer[BACKUP_MARKER_ID_BYTES] = "";
     bool is_foreign = false;
     if (backup_markers_read(&w->markers, w->generation + 1, writer, err))
@@ -42,6 +37,17 @@ static int look(struct watch *w, struct err *err)
         return err->code;
     if (!is_foreign)
         memcpy(w->successor, writer, sizeof writer);
+    return 0;
+}
+
+static int look(struct watch *w, struct err *err)
+{
+    struct timespec now;
+    char began_ns[24];
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    snprintf(began_ns, sizeof began_ns, "%lld", now.tv_sec * 1000000000LL + now.tv_nsec);
+    if (find_successor(w, err))
+        return err->code;
 
     print_line(*w->successor ? "found" : "absent", *w->successor ? w->successor : began_ns);
     return 0;
@@ -102,18 +108,31 @@ static int look_for_completion(struct watch *w, struct err *err)
     return rc;
 }
 
-/* A standby looks for a closure after it has written its marker, so at least one of the two sides
- * sees the other's file. */
-static int close_archive(struct watch *w, struct err *err)
+static int write_closure(const struct watch *w, struct err *err)
 {
     char writer[BACKUP_MARKER_ID_BYTES];
     bool is_foreign = false;
     if (backup_markers_check_owner(&w->schedule, w->link->cluster, &is_foreign, err))
         return err->code;
-    if (!is_foreign && backup_marker_claim(&w->schedule, BACKUP_CLOSURES, (uint64_t)time(nullptr),
-                                           w->link->cluster, writer, err))
+    if (is_foreign)
+        return 0;
+    return backup_marker_claim(&w->schedule, BACKUP_CLOSURES, (uint64_t)time(nullptr),
+                               w->link->cluster, writer, err);
+}
+
+/* A standby looks for a closure after it has written its marker, so at least one of the two sides
+ * sees the other's file. */
+static int close_archive(struct watch *w, struct err *err)
+{
+    if (!write_closure(w, err))
+        return look(w, err);
+
+    /* A marker outweighs the failure, which the operator could accept. */
+    struct err ignored;
+    if (find_successor(w, &ignored) || !*w->successor)
         return err->code;
-    return look(w, err);
+    print_line("found", w->successor);
+    return 0;
 }
 
 static int open_watch(struct watch *w, const char *text, struct err *err)

@@ -12,6 +12,7 @@
  * then looks for the completion.
  *
  * With an interval of 0, it instead writes a closure, prints the line of one look, and returns.
+ * "absent" then also means that the closure is written.
  */
 #ifndef CAIRN_CLIENT_BACKUP_MARKER_WATCH_H
 #define CAIRN_CLIENT_BACKUP_MARKER_WATCH_H

@@ -213,20 +213,24 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_cluster_main},
     {"backup schedule", "DIR", "Make the cluster back itself up regularly.",
      "--url --json --wait --timeout --every --at --keep --full-every --verify-every --pace "
-     "--continuous --with-indexes --marker-timeout --part-size --reset " STORE_OPTIONS,
+     "--continuous --with-indexes --marker-timeout --part-size --reset "
+     "--accept-loss " STORE_OPTIONS,
      "DIR is s3://BUCKET/PREFIX, or an absolute directory that all nodes share. The nodes\n"
      "take the backups, so $AWS_* must be set for cairnd, and --key must be a file on\n"
      "every node. The first backup starts at once, and --wait waits for its result.\n"
      "Intervals are written like 30s, 15min, 6h or 7d. The default of --every is 1d.\n"
      "Run the command again with the same DIR to change an option. The others keep their\n"
      "values. An empty value removes an option, and --reset removes all that are left out.\n"
-     "Another DIR replaces the whole schedule.\n"
+     "Another DIR replaces the whole schedule. To leave an unreachable archive of standbys,\n"
+     "add --accept-loss, and promote none of them.\n"
      "\n"
      "Example\n"
      "  cairnctl backup schedule /mnt/backups/cairn --every 1h --keep 30d --wait\n",
      ctl_schedule_main},
-    {"backup unschedule", "", "Stop scheduled backups, and keep the existing ones.", "--url --json",
-     "", ctl_unschedule_main},
+    {"backup unschedule", "", "Stop scheduled backups, and keep the existing ones.",
+     "--url --json --accept-loss",
+     "To leave an unreachable archive of standbys, add --accept-loss, and promote none of them.\n",
+     ctl_unschedule_main},
     {"backup status", "", "Show the schedule, the last backup and the last failure.",
      "--url --json",
      "The exit status is 3 if scheduled backups fail, are overdue or are corrupt.\n",

@@ -7,7 +7,9 @@
 
 #include "base/config/backup_schedule.h"
 #include "base/config/tool_session.h"
+#include "base/encoding/standby_wire.h"
 #include "client/backup/backup_text.h"
+#include "client/backup/loss_gate.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_cost.h"
@@ -190,6 +192,15 @@ static enum ctl_exit keep_options(const struct view *v, PGconn *conn, struct buf
     return read_schedule(&v->arguments, &(struct backup_schedule){}, text);
 }
 
+static enum ctl_exit run_command(const struct view *v, PGconn *conn, const char *sql)
+{
+    PGresult *result = PQexec(conn, sql);
+    bool is_done = PQresultStatus(result) == PGRES_COMMAND_OK;
+    enum ctl_exit status = is_done ? CTL_DONE : ctl_report_failure(conn, result, v->json);
+    PQclear(result);
+    return status;
+}
+
 /* Completes and stores the schedule, or removes it if `text` is NULL. */
 static enum ctl_exit declare(struct view *v, struct buf *text)
 {
@@ -205,14 +216,14 @@ static enum ctl_exit declare(struct view *v, struct buf *text)
     char *literal = !status && text ? PQescapeLiteral(conn, buf_text(text), text->len) : NULL;
     if (!status && text && !literal)
         status = ctl_report_failure(conn, NULL, v->json);
-    if (!status) {
-        buf_printf(&sql, "ALTER SYSTEM SET backup_schedule = %s", literal ? literal : "DEFAULT");
-        PGresult *result = PQexec(conn, buf_text(&sql));
-        status = PQresultStatus(result) == PGRES_COMMAND_OK
-                     ? refresh(v)
-                     : ctl_report_failure(conn, result, v->json);
-        PQclear(result);
-    }
+    if (!status && ctl_argument(&v->arguments, LOSS_GATE_OPTION))
+        status = run_command(v, conn, "SET " STANDBY_ACCEPT_LOSS_SETTING " = on");
+
+    buf_printf(&sql, "ALTER SYSTEM SET backup_schedule = %s", literal ? literal : "DEFAULT");
+    if (!status)
+        status = run_command(v, conn, buf_text(&sql));
+    if (!status)
+        status = refresh(v);
     PQfreemem(literal);
     PQfinish(conn);
     buf_done(&sql);

@@ -22,7 +22,7 @@
 enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
 enum { SUCCESSOR_MS = 5000 };
 /* An immediate promotion waits briefly for the archive. A switchover is an outage meanwhile. */
-enum { IMMEDIATE_MS = 5000, IMMEDIATE_POLL_MS = 50 };
+enum { IMMEDIATE_MS = 5000, IMMEDIATE_POLL_MS = 50, CATCH_UP_LEASES = 2 };
 
 struct contact {
     const struct ctl_cluster *cluster;
@@ -169,11 +169,34 @@ static int pass_gate_of_later_commits(struct contact *c, const struct ctl_argume
 {
     struct loss_gate gate = {.is_accepted = ctl_argument(a, LOSS_GATE_OPTION)};
     backup_progress_clear();
-    loss_gate_add(&gate, "any commits that this standby has applied, and that the new primary had "
-                         "not applied when it was promoted; they can still be read here");
+    loss_gate_add(&gate, "any commits that this standby has applied, and that the source lacks; "
+                         "they can still be read here");
     int rc = loss_gate_pass(&gate, &c->err);
     loss_gate_done(&gate);
     return rc;
+}
+
+static bool has_error(const struct contact *c, const char *start)
+{
+    return strncmp(c->state.error, start, strlen(start)) == 0;
+}
+
+/* Another standby of a running primary is only some rounds behind, so it gets time to catch up. */
+static int await_source(struct contact *c, const struct ctl_arguments *a, uint64_t until_ms)
+{
+    bool is_for_load = ctl_argument(a, "--wait");
+    int rc = await_follower(c, is_for_load, until_ms);
+    if (!has_error(c, STANDBY_AHEAD_SO_FAR) || ctl_argument(a, LOSS_GATE_OPTION))
+        return rc;
+
+    uint64_t limit_ms = ctl_clock_ms() + CATCH_UP_LEASES * c->state.lease_ms;
+    while (has_error(c, STANDBY_AHEAD_SO_FAR) && ctl_clock_ms() < limit_ms) {
+        backup_progress(&c->shown_us, "waiting for the source to catch up");
+        ctl_sleep_ms(POLL_MS);
+        if (ask_state(c))
+            return c->err.code;
+    }
+    return await_follower(c, is_for_load, until_ms);
 }
 
 /* A standby that refuses to replace its data by the new archive returns to its earlier one. */
@@ -188,8 +211,8 @@ static int follow(struct contact *c, const char *source, uint64_t delay_s,
     const struct standby_state earlier = c->state;
     if (ask_follow(c, source, delay_s, ctl_argument(a, "--replace")))
         return c->err.code;
-    rc = await_follower(c, ctl_argument(a, "--wait"), until_ms);
-    bool is_ahead = strncmp(c->state.error, STANDBY_AHEAD, strlen(STANDBY_AHEAD)) == 0;
+    rc = await_source(c, a, until_ms);
+    bool is_ahead = has_error(c, STANDBY_AHEAD);
     if (!rc || !earlier.is_standby || !(is_ahead || standby_error_is_other_history(c->state.error)))
         return rc;
     if (is_ahead && !pass_gate_of_later_commits(c, a))

@@ -3,6 +3,7 @@
 
 #include "base/encoding/standby_wire.h"
 #include "planner/catalog/cluster_setting.h"
+#include "server/status/encryption_rule.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 
@@ -21,7 +22,27 @@ static bool is_own_cluster(const struct standby_step *step, const char *id)
     return strcmp(id, own) == 0;
 }
 
-int standby_source_check(const struct standby_step *step, struct err *err)
+/* Fails if a source with the same history lacks commits that are applied here. */
+static int check_not_ahead(const struct cluster_role *role, const struct cluster_role *source,
+                           struct err *err)
+{
+    /* An old primary that has returned as a demoted cluster has the later commits too. */
+    bool has_followed_demoted = role->primary_ts && !role->is_source_standby;
+    hlc_time reached_ts = cluster_role_primary_ts(role);
+    bool lacks_for_good = source->generation > role->generation && !has_followed_demoted &&
+                          source->applied_ts < reached_ts;
+    bool lacks_so_far = source->kind == CLUSTER_STANDBY && source->generation == role->generation &&
+                        cluster_role_primary_ts(source) < reached_ts;
+    if (!lacks_for_good && !lacks_so_far)
+        return 0;
+
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s",
+            lacks_for_good ? STANDBY_AHEAD ", and has been promoted" : STANDBY_AHEAD_SO_FAR);
+    return err_hint(err, "To discard the later commits, run \"cairnctl standby follow\" with "
+                         "--accept-loss.");
+}
+
+static int check_history(const struct standby_step *step, struct err *err)
 {
     struct cluster_role role, source;
     cluster_role_read(step->sb->s->view.catalog, &role);
@@ -32,22 +53,24 @@ int standby_source_check(const struct standby_step *step, struct err *err)
 
     /* Earlier releases store no history, but they name the cluster that they have followed. */
     bool has_same_origin = *source.origin && strcmp(source.origin, role.origin) == 0;
-
-    /* An old primary that has returned as a demoted cluster has the later commits too. */
-    bool is_ahead = source.generation > role.generation && source.applied_ts < role.applied_ts;
-    if (has_same_origin && is_ahead && !role.primary_ts) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, STANDBY_AHEAD);
-        return err_hint(err, "To discard the later commits, run \"cairnctl standby follow\" with "
-                             "--accept-loss.");
-    }
-
-    if (has_same_origin || is_own_cluster(step, source.origin) ||
-        strcmp(history, cluster_role_history(&source, step->cluster)) == 0)
+    if (has_same_origin || strcmp(history, cluster_role_history(&source, step->cluster)) == 0)
+        return check_not_ahead(&role, &source, err);
+    if (is_own_cluster(step, source.origin))
         return 0;
+
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, STANDBY_OTHER_HISTORY " %.8s",
             step->cluster);
     return err_hint(err, "To discard this cluster's data, run \"cairnctl standby follow\" with "
                          "--replace.");
+}
+
+int standby_source_check(const struct standby_step *step, struct err *err)
+{
+    const struct standby_change *change = intmap_get(&step->changes, OID_CLUSTER);
+    if (change &&
+        encryption_rule_check_copy(step->sb->task, step->sb->s->node, change->object, err))
+        return err->code;
+    return check_history(step, err);
 }
 
 void standby_source_record(const struct standby_step *step, struct cluster_role *role)

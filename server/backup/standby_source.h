@@ -9,7 +9,8 @@
 #include "server/backup/standby_step.h"
 
 /* Fails with object_not_in_prerequisite_state (55000) if the step, whose objects are complete,
- * would replace the data by those of another history without a confirmation. */
+ * would replace the data by older ones or by those of another history without a confirmation, or
+ * would store the rows of an encrypted cluster in plain text. */
 int standby_source_check(const struct standby_step *step, struct err *err) MUST_CHECK;
 /* Updates the standby's role, which still has the generation from before the step. The new texts
  * belong to the step. */

@@ -3,6 +3,7 @@
 
 #include "base/config/backup_schedule.h"
 #include "base/config/optimization.h"
+#include "base/encoding/standby_wire.h"
 #include "base/utf8.h"
 #include "planner/catalog/cluster_role.h"
 #include "planner/catalog/cluster_setting.h"
@@ -47,12 +48,22 @@ static int run_process(struct task *task, struct sql_node *node, const char *sch
     return rc;
 }
 
-static int judge_answer(struct session *s, bool is_primary, char *line, struct err *err)
+static bool accepts_loss(const struct session *s)
+{
+    static const struct setting_info info = {STANDBY_ACCEPT_LOSS_SETTING, SETTING_BOOL};
+    char given[SETTING_TEXT_MAX], value[SETTING_TEXT_MAX];
+    struct err malformed;
+    return session_settings_plain(s->settings, info.name, given, sizeof given) &&
+           !setting_check(&info, given, value, &malformed) && strcmp(value, "on") == 0;
+}
+
+static int judge_answer(struct session *s, const struct cluster_role *role, char *line,
+                        struct err *err)
 {
     char *text = line;
     const char *word = strsep(&text, "\t");
     bool has_marker = strcmp(word, "found") == 0;
-    if (strcmp(word, "absent") == 0 || (has_marker && !is_primary))
+    if (strcmp(word, "absent") == 0 || (has_marker && role->kind != CLUSTER_PRIMARY))
         return 0;
 
     if (has_marker) {
@@ -61,11 +72,26 @@ static int judge_answer(struct session *s, bool is_primary, char *line, struct e
         return err_hint(err, "Repeat the command when this cluster has demoted itself.");
     }
 
+    /* A standby and a replaced primary accept no writes beside a promoted cluster. */
+    bool may_write = role->kind != CLUSTER_STANDBY && !role->is_replaced;
     const char *reason = text ? text : "the archive does not answer";
+    int len = (int)utf8_valid_prefix(reason, strcspn(reason, "\n"));
+    if (may_write && !accepts_loss(s)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot end the archive, because one of its standbys could be promoted beside this "
+                "cluster: %.*s",
+                len, reason);
+        return err_hint(
+            err,
+            "Repair the archive. Or make sure that none of its standbys is or will "
+            "be promoted, and add --accept-loss, or in SQL first SET " STANDBY_ACCEPT_LOSS_SETTING
+            " = on.");
+    }
+
     session_notice(s, "WARNING", ERR_WARNING,
                    "the standbys of the earlier archive could not be told that it has ended, so do "
                    "not promote them: %.*s",
-                   (int)utf8_valid_prefix(reason, strcspn(reason, "\n")), reason);
+                   len, reason);
     return 0;
 }
 
@@ -86,7 +112,7 @@ int archive_closure_write(struct task *task, struct session *s, const char *next
     int rc = run_process(task, s->node, current, role.generation, &output, err);
     buf_put_u8(&output, 0);
     if (!rc)
-        rc = judge_answer(s, role.kind == CLUSTER_PRIMARY, (char *)output.data, err);
+        rc = judge_answer(s, &role, (char *)output.data, err);
     buf_done(&output);
     return rc;
 }

@@ -9,8 +9,8 @@
 #include "server/session/session.h"
 
 /* Must precede a change of backup_schedule to `next`, which is NULL for a removal. It fails with
- * object_not_in_prerequisite_state (55000) if a standby is being promoted. An archive that does not
- * answer causes only a warning, because a failed archive must be replaceable. */
+ * object_not_in_prerequisite_state (55000) if a standby is being promoted. It also fails if the
+ * archive does not answer, unless the session has STANDBY_ACCEPT_LOSS_SETTING. */
 int archive_closure_write(struct task *task, struct session *s, const char *next,
                           struct err *err) MUST_CHECK;
 

@@ -1,6 +1,7 @@
 #!/bin/sh
 # A standby is not promoted beside a primary that has left its archive, and does not silently give up
 # commits that the promoted standby lacks. Site 4 is the primary, and sites 5 and 6 are its standbys.
+# Site 7 is a standby of site 6.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/standby.sh"
 : "${OPTIMIZATIONS:=backup_round_ms=500,write_lease_ms=4000}"
@@ -12,7 +13,7 @@ follow() { at "$1" 0 'applied up to' standby follow "$DIR/$2" --wait; }
 rows_of() { on "$1" 'SELECT n FROM t ORDER BY n' | xargs; }
 count() { find "$DIR/$1" -path "*/$2/*.backup" | wc -l; }
 
-for n in 4 5 6; do start_site $n; done
+for n in 4 5 6 7; do start_site $n; done
 on 4 'CREATE TABLE t AS SELECT 1 AS n'
 schedule 4 first
 follow 5 first
@@ -35,20 +36,36 @@ check 'the refusals leave no marker' 0 "$(count . promoted)"
 reopened=$(on 4 'SELECT now()')
 schedule 4 third
 follow 6 third
+schedule 5 relay
+follow 6 relay
+follow 6 third
+schedule 6 cascade
+follow 7 cascade
 eventually holds 5 "SELECT applied > '$reopened'::timestamptz + '9s' FROM cairn_stat_standby"
 at 5 0 'following' standby follow "$DIR/third" --delay 1h
 on 4 'INSERT INTO t VALUES (2)'
-eventually holds 6 'SELECT count(*) = 2 FROM t'
+eventually holds 7 'SELECT count(*) = 2 FROM t'
 kill_node 4
-at 5 0 'promoted to generation 2' standby promote --as-of "$(on 5 'SELECT applied FROM cairn_stat_standby')"
-
 schedule 5 fourth
 at 6 5 'any commits that this standby has applied' standby follow "$DIR/fourth" --wait
+at 5 0 'promoted to generation 2' standby promote --as-of "$(on 5 'SELECT applied FROM cairn_stat_standby')"
+
+schedule 5 fifth
+at 7 5 'any commits that this standby has applied' standby follow "$DIR/fifth" --wait
+at 6 5 'any commits that this standby has applied' standby follow "$DIR/fifth" --wait
 check 'the refusal keeps the rows and the source' "1 2 $DIR/third" "$(rows_of 6) $(on 6 'SELECT source FROM cairn_stat_standby')"
-at 6 0 'accepted as lost' standby follow "$DIR/fourth" --wait --accept-loss
+at 6 0 'accepted as lost' standby follow "$DIR/fifth" --wait --accept-loss
 check 'the standby has the rows of the new primary' 1 "$(rows_of 6)"
 
 # ---- an archive that is gone ----
-rm -r "$DIR/fourth" && touch "$DIR/fourth"
-at 5 0 'could not be told that it has ended' backup unschedule
+rm -r "$DIR/fifth" && touch "$DIR/fifth"
+at 5 5 'could be promoted beside this cluster' backup unschedule
+at 5 5 'could be promoted beside this cluster' backup schedule "$DIR/sixth"
+at 5 0 'could not be told' backup schedule "$DIR/sixth" --continuous --with-indexes --pace 100 --wait --accept-loss
+
+# ---- an archive that hangs, because no process writes to the pipe ----
+mkdir "$DIR/sixth/promoted" && mkfifo "$DIR/sixth/promoted/0000000003.backup"
+at 5 5 'the archive does not answer' backup unschedule
+check 'the acceptance in SQL' 1 "$(sql "$(node_url 5)" -c 'SET cairn.accept_loss = true' \
+    -c 'ALTER SYSTEM RESET backup_schedule' 2>&1 | grep -c 'WARNING:.*could not be told')"
 end_rounds
