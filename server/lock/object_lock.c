@@ -15,7 +15,8 @@
  *                                        The mode OBJECT_COMMITTING gets an empty reply.
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
- *     FORGET   X, oid (0: all), mode  -> nothing. It is one-way if it ends no lock request.
+ *     FORGET   X, oid (0: all), mode  -> nothing. It is one-way if it ends no lock request,
+ *                                        or follows PUBLISH.
  *
  * A message may have several requests, whose replies are then concatenated.
  */
@@ -223,7 +224,9 @@ void object_locks_close(struct sql_node *node)
 
 void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
 {
-    object_marks_drop(&node->locks->marks, owner, 0, 0);
+    /* The owner's node renews the requests until all nodes have answered. */
+    object_marks_forget(&node->locks->marks, &(struct object_mark){.owner = *owner},
+                        env_mono_ns(node->env) + LIFE_NS);
 }
 
 /* Returns the current members of the cluster. A node that has joined since a lock request was sent
@@ -869,8 +872,9 @@ void object_unlock_all(struct task *task, struct session *s)
     if (!is_known_elsewhere)
         return;
 
+    /* After PUBLISH, the message is only for a node that was skipped, and needs no answer. */
     bool ends_request = false;
-    for (uint32_t i = 0; i < l->n; i++)
+    for (uint32_t i = 0; !l->is_published && i < l->n; i++)
         ends_request |= sets_marks(&l->held[i]);
 
     struct buf msg = {0};

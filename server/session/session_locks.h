@@ -38,6 +38,8 @@ struct object_locks {
     const uint32_t *kept_partitions;
     /* Whether a locked table has lost a partition to another transaction (transactions.md, S32). */
     bool has_lost_partition;
+    /* Whether the other nodes have removed the lock requests, because they got PUBLISH (S38). */
+    bool is_published;
     /* The fiber of a transaction that maintains an index, or NULL. Even a NOWAIT request waits for
      * such a transaction, and cancels it if it is slow (vector-indexes.md, Q7). */
     struct task *maintainer;

@@ -292,6 +292,8 @@ int ddl_node_publish(struct task *task, struct session *s, const struct catalog_
     if (rc)
         rc = err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                      "the change was committed, but not every node was notified: %s", why.message);
+    else if (s->txn.locks)
+        s->txn.locks->is_published = true;
     for (uint32_t i = 0; i < n; i++)
         cat_object_unref(own[i].object);
     free(own);
