@@ -271,6 +271,7 @@ list_simulations() {
     simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_recovery cluster --seeds 1..12 --recovery
     simulation cluster_recovery_in_backup cluster --seeds 79088350..79088350 --recovery
+    simulation cluster_recovery_expired cluster --seeds 6456810..6456810 --recovery
     simulation cluster_failovers cluster --seeds 1..2 --failovers
     simulation cluster_handovers cluster --seeds 3..4 --failovers \
         --optimizations lock_log_bytes=eager,transaction_spill_bytes=eager

@@ -102,7 +102,9 @@ int backup_round_ask(struct backup_round *r, struct err *err)
     uint64_t until = backup_clock_us() + PATIENCE_US;
     if (backup_link_may_retry(rc))
         fprintf(stderr, "cairnctl: %s; trying the other nodes\n", err->message);
+    bool has_missed_group = false;
     while (backup_link_may_retry(rc)) {
+        has_missed_group |= rc == ERR_SYSTEM_ERROR;
         rc = reconnect(r, err);
         rc = rc ? rc : ask_once(r, &request, err);
         if (!rc || (r->stop ? *r->stop : backup_clock_us() > until))
@@ -117,10 +119,12 @@ int backup_round_ask(struct backup_round *r, struct err *err)
     }
     buf_done(&request);
 
-    /* A group that is lost during a round can be left out only by a new round. */
-    r->must_restart |= rc == ERR_SYSTEM_ERROR && r->job->allows_partial && r->opened.len &&
-                       !r->file.is_partial && !r->has_lost_group;
-    r->has_lost_group |= r->must_restart && rc == ERR_SYSTEM_ERROR;
+    /* A group that is lost during a round can be left out only by a new round. The round's snapshot
+     * can expire while it waits for that group, because no node keeps it between two attempts. */
+    bool is_lost = rc == ERR_SYSTEM_ERROR || (rc == ERR_SNAPSHOT_TOO_OLD && has_missed_group);
+    r->must_restart |= is_lost && r->job->allows_partial && r->opened.len && !r->file.is_partial &&
+                       !r->has_lost_group;
+    r->has_lost_group |= r->must_restart && is_lost;
     return rc;
 }
 
