@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "planner/catalog/cluster_setting.h"
+
 static const char *const names[CLUSTER_MARK_COUNT] = {
     [CLUSTER_MARK_RECOVERS] = "cluster_role_recovers",
     [CLUSTER_MARK_ENCRYPTED] = "cluster_role_encrypted",
@@ -18,10 +20,7 @@ bool cluster_mark_owns_setting(const char *name)
 
 const char *cluster_mark_get(const struct cat_object *cluster, enum cluster_mark mark)
 {
-    for (uint32_t i = 0; cluster && i < cluster->n_settings; i++)
-        if (strcmp(cluster->settings[i].name, names[mark]) == 0)
-            return cluster->settings[i].value;
-    return NULL;
+    return cluster_setting_in(cluster, names[mark]);
 }
 
 void cluster_mark_set(struct cat_object *cluster, enum cluster_mark mark, const char *value)

@@ -5,7 +5,11 @@
 
 const char *cluster_setting(const struct catalog *catalog, const char *name)
 {
-    const struct cat_object *cluster = catalog_find(catalog, OID_CLUSTER);
+    return cluster_setting_in(catalog_find(catalog, OID_CLUSTER), name);
+}
+
+const char *cluster_setting_in(const struct cat_object *cluster, const char *name)
+{
     for (uint32_t i = 0; cluster && i < cluster->n_settings; i++)
         if (strcmp(cluster->settings[i].name, name) == 0)
             return cluster->settings[i].value;

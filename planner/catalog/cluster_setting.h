@@ -14,5 +14,7 @@ enum { OID_CLUSTER = 9 };
 /* Returns the committed value of a cluster setting, or NULL if it is not set. The string is valid
  * as long as `catalog` is. */
 const char *cluster_setting(const struct catalog *catalog, const char *name);
+/* Acts as cluster_setting for a version of the object OID_CLUSTER, which may be NULL. */
+const char *cluster_setting_in(const struct cat_object *cluster, const char *name);
 
 #endif

@@ -29,7 +29,7 @@ static bool is_list_outdated(struct sql_node *node)
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct node_set listed = encryption_rule_list_nodes(catalog_find(catalog, OID_CLUSTER));
     catalog_unref(catalog);
-    return store_level(node->store) >= CLUSTER_VERSION_16 &&
+    return store_level(node->store) >= ENCRYPTED_LIST_LEVEL &&
            !node_set_equal(listed, correct_list(node, listed));
 }
 

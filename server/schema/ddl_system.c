@@ -259,9 +259,8 @@ static const char *find_own_value(const struct ddl *d, const char *name)
 static const char *find_restored_maps(const struct ddl *d, const struct cat_object *saved)
 {
     const char *maps = find_own_value(d, "login_maps");
-    for (uint32_t i = 0; !maps && i < saved->n_settings; i++)
-        if (strcmp(saved->settings[i].name, "login_maps") == 0)
-            maps = saved->settings[i].value;
+    if (!maps)
+        maps = cluster_setting_in(saved, "login_maps");
     return maps ? maps : "";
 }
 
