@@ -93,6 +93,12 @@ static const struct rule *match_rule(const struct catalog_view *view, const stru
     return hba_match(rules, &client);
 }
 
+bool login_is_member(const struct catalog_view *view, const char *member, const char *of)
+{
+    struct membership membership = {view, catalog_view_named(view, CLASS_ROLE, 0, member)};
+    return is_member(&membership, of);
+}
+
 /* An LDAP password does not say whose it is, so the user name carries both the person and the role.
  * The name of an existing role is never split. */
 static const struct rule *choose_rule(const struct catalog_view *view, const struct rule *rules,

@@ -99,6 +99,8 @@ const char *login_maps(const struct catalog *catalog);
 /* Returns the list of revoked certificate serial numbers (see cert.h). The text stays valid as long
  * as the catalog does. */
 const char *login_revoked(const struct catalog *catalog);
+/* Returns true if the role `member` exists and belongs to the role `of`, as a rule's +ROLE asks. */
+bool login_is_member(const struct catalog_view *view, const char *member, const char *of);
 /* Validates a new pair of authentication rules and user name maps for ALTER SYSTEM. Fails with
  * invalid_parameter_value (22023) if a text is malformed or they would lock the current session
  * out, and like kv_level_known if they need a newer cluster version. */

@@ -1,10 +1,9 @@
 /* restore_access.c: compares the access to the objects in a backup with that in this cluster. */
 #include "server/backup/restore/restore_access.h"
 
-#include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/rule_policy.h"
-#include "server/security/login.h"
+#include "server/backup/restore/restore_login.h"
 
 /* Adds the backup's roles that inherit from one in the map, directly or through others. */
 static void add_saved_members(const struct restore_plan *p, struct intmap *roles)
@@ -211,69 +210,11 @@ static void check_schemas(struct restore_plan *p)
     intmap_done(&checked);
 }
 
-/* ---- login rules ---- */
-
-struct rule_coverage {
-    bool names_database; /* A rule has the database's name. */
-    bool admits_any;     /* A rule admits some clients to all databases. */
-};
-
-static struct rule_coverage find_coverage(struct restore_plan *p, const char *text,
-                                          const char *database)
-{
-    struct rule_coverage found = {};
-    struct rule *rules;
-    struct err malformed;
-    if (hba_parse(text, p->d->arena, &rules, &malformed))
-        return found; /* Such rules admit no client. */
-
-    bool has_role = catalog_view_named(p->d->view, CLASS_ROLE, 0, database);
-    for (const struct rule *rule = rules; rule; rule = rule->next) {
-        for (const struct rule_word *word = rule->databases; word; word = word->next) {
-            bool is_all = !word->is_quoted && strcmp(word->text, "all") == 0;
-            found.admits_any |= is_all && rule->method != RULE_REJECT;
-            bool is_by_role =
-                !word->is_quoted && has_role &&
-                (strcmp(word->text, "sameuser") == 0 || strcmp(word->text, "samerole") == 0);
-            found.names_database |= is_by_role || (!is_all && strcmp(word->text, database) == 0);
-        }
-    }
-    return found;
-}
-
-static const char *find_saved_rules(const struct restore_plan *p)
-{
-    const struct cat_object *cluster = restore_plan_saved(p, OID_CLUSTER);
-    for (uint32_t i = 0; cluster && i < cluster->n_settings; i++)
-        if (strcmp(cluster->settings[i].name, "login_rules") == 0)
-            return cluster->settings[i].value;
-    return NULL;
-}
-
-/* A database that the rules do not name falls under those for all databases, which may be wider. */
-static void check_login_rules(struct restore_plan *p)
-{
-    const struct restore_request *request = p->request;
-    const char *current = login_rules(p->d->view->catalog);
-    const char *saved = find_saved_rules(p);
-
-    /* If the cluster is the same, its rules have been changed on purpose. */
-    bool has_other_rules = !request->is_same_cluster && saved && strcmp(saved, current) != 0;
-    if (!has_other_rules && !find_coverage(p, current, request->root->name).names_database)
-        return;
-
-    struct rule_coverage copy = find_coverage(p, current, request->name);
-    if (copy.admits_any && !copy.names_database)
-        restore_plan_lose(p,
-                          "the login rules for database \"%s\", because no rule here names \"%s\"",
-                          request->root->name, request->name);
-}
-
 void restore_access_check(struct restore_plan *p)
 {
     check_restrictions(p);
     if (p->request->scope == RESTORE_DATABASE)
-        check_login_rules(p);
+        restore_login_check(p);
     else
         check_schemas(p);
 }

@@ -35,6 +35,11 @@ static bool is_v4(const uint8_t address[16])
     return memcmp(address, v4_prefix, V4_AT) == 0;
 }
 
+bool rule_is_for_v4(const struct rule *rule)
+{
+    return is_v4(rule->address);
+}
+
 bool rule_address_parse(const char *text, uint8_t out[16])
 {
     bool is_numeric = !text[strspn(text, "0123456789abcdefABCDEF.:")];
@@ -253,9 +258,6 @@ static bool is_for_loopback(const struct rule *rule)
 
 static bool matches_address(const struct rule *rule, const struct rule_client *c)
 {
-    if ((rule->kind == RULE_LOCAL) != c->is_local || (rule->kind == RULE_HOSTSSL && !c->has_tls) ||
-        (rule->kind == RULE_HOSTNOSSL && c->has_tls))
-        return false;
     if (rule->place != RULE_NETWORK)
         return rule->place == RULE_ANYWHERE || c->is_here;
     /* A proxy may name a loopback address, but the trust is meant for this machine. */
@@ -267,18 +269,24 @@ static bool matches_address(const struct rule *rule, const struct rule_client *c
     return is_v4(rule->address) == is_v4(c->address);
 }
 
+bool hba_applies_somewhere(const struct rule *rule, const struct rule_client *client)
+{
+    bool has_other_tls = rule->kind == (client->has_tls ? RULE_HOSTNOSSL : RULE_HOSTSSL);
+    if ((rule->kind == RULE_LOCAL) != client->is_local || has_other_tls)
+        return false;
+
+    const struct rule_word *database = rule->databases, *role = rule->roles;
+    while (database && !matches_database(database, client))
+        database = database->next;
+    while (database && role && !hba_matches_role(role, client))
+        role = role->next;
+    return database && role;
+}
+
 const struct rule *hba_match(const struct rule *rules, const struct rule_client *client)
 {
-    for (const struct rule *rule = rules; rule; rule = rule->next) {
-        const struct rule_word *database = rule->databases, *role = rule->roles;
-        if (!matches_address(rule, client))
-            continue;
-        while (database && !matches_database(database, client))
-            database = database->next;
-        while (database && role && !hba_matches_role(role, client))
-            role = role->next;
-        if (database && role)
+    for (const struct rule *rule = rules; rule; rule = rule->next)
+        if (matches_address(rule, client) && hba_applies_somewhere(rule, client))
             return rule;
-    }
     return NULL;
 }

@@ -72,6 +72,8 @@ struct rule_client {
 MUST_CHECK int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err);
 /* Returns the first rule that matches the client, or NULL if no rule matches. */
 const struct rule *hba_match(const struct rule *rules, const struct rule_client *client);
+/* Returns true if the rule matches the client in everything but its address. */
+bool hba_applies_somewhere(const struct rule *rule, const struct rule_client *client);
 /* Returns true if the word is `all`, the client's role, or +ROLE for a role that it belongs to. */
 bool hba_matches_role(const struct rule_word *w, const struct rule_client *client);
 
@@ -80,6 +82,8 @@ static inline bool rule_is_central(const struct rule *rule)
 {
     return rule->method == RULE_LDAP || rule->method == RULE_OAUTH || rule->method == RULE_JWT;
 }
+/* Returns true if the rule's network consists of IPv4 addresses. */
+bool rule_is_for_v4(const struct rule *rule);
 const char *rule_kind_name(enum rule_kind kind);
 const char *rule_method_name(enum rule_method method);
 /* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */

@@ -38,6 +38,10 @@ check "the privileges on an extension's function" 't f' "$(may_salt ann) $(may_s
 
 # ---- login rules ----
 at 1 5 'the login rules for database "app"' restore "$BAK" --database app --as copy
+set_rules 'host app bob all reject' 'host copy ann all reject' 'host all all all trust'
+at 1 5 'may admit role "bob" to "copy"' restore "$BAK" --database app --as copy
+set_rules 'host app all all scram-sha-256' 'host sameuser,cairn all all trust'
+at 1 5 'may admit role "ann" to "ann"' restore "$BAK" --database app --as ann
 set_rules 'host app,copy bob all reject' 'host all all all trust'
 at 1 0 'restored database copy' restore "$BAK" --database app --as copy
 set_rules 'host app,cairn all all trust'
