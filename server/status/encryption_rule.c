@@ -54,8 +54,20 @@ int encryption_rule_check_plain_backup(struct task *task, struct sql_node *node,
 
 static int check_node_has_chosen(struct task *task, void *node, uint32_t id, struct err *err)
 {
-    if (encryption_ask_choice(task, node, id) != ENCRYPTION_CHOICE_NONE)
-        return task_check(task, err);
+    enum encryption_choice choice = encryption_ask_choice(task, node, id);
+    if (task_check(task, err))
+        return err->code;
+
+    /* A node gets the rows when it returns. No list has the nodes that declined a key, so they may
+     * be down only if the operator has accepted plain text here too. */
+    const struct sql_node *self = node;
+    if (choice == ENCRYPTION_CHOICE_UNKNOWN && !self->is_plain_by_choice)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "the source is an encrypted cluster, but node %u is down and is not known "
+                       "to have a key; start it with --store-key, or remove it",
+                       id);
+    if (choice != ENCRYPTION_CHOICE_NONE)
+        return 0;
 
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                    "the source is an encrypted cluster, but node %u has no key; restart each node "

@@ -15,8 +15,8 @@ struct node_set encryption_rule_list_nodes(const struct cat_object *cluster);
 /* Fails if the cluster is encrypted, so that a backup must have a key. */
 int encryption_rule_check_plain_backup(struct task *task, struct sql_node *node,
                                        struct err *err) MUST_CHECK;
-/* Fails if `source` is the object OID_CLUSTER of an encrypted cluster, and a node that answers has
- * been given neither a key nor --store-key none. `source` may be NULL. */
+/* Fails if `source` is the object OID_CLUSTER of an encrypted cluster, and a node may have been
+ * given neither a key nor --store-key none. `source` may be NULL. */
 int encryption_rule_check_copy(struct task *task, struct sql_node *node,
                                const struct cat_object *source, struct err *err) MUST_CHECK;
 

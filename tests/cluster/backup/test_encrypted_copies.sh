@@ -4,8 +4,7 @@
 . "$(dirname "$0")/../support/standby.sh"
 : "${OPTIMIZATIONS:=backup_round_ms=500}"
 use_ram_disk
-NODES=1 start_cluster "$1"
-stop_cluster
+start_cluster "$1"
 KEY=file:$DIR/key
 (umask 077 && od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >"$DIR/key")
 count_plain() { grep -rla CARD-4111 "$(node_store "$1")" | wc -l; }
@@ -28,6 +27,16 @@ at 6 0 'restored as of' restore "$DIR/archive" --key "$KEY"
 at 6 0 'whole as of' backup create "$DIR/plain" --pace 100
 at 5 0 'would restore' restore "$DIR/plain" --dry-run
 stop_node 6
+
+# ---- a node that is down would get the rows later ----
+stop_node 1 && stop_node 2 && stop_node 3
+start_node 1 --store-key "$KEY" && start_node 2 --store-key "$KEY"
+eventually holds 1 'SELECT true'
+eventually holds 2 'SELECT true'
+at 1 5 'node 3 is down' restore "$DIR/archive" --key "$KEY" --table card --as copy
+start_node 3 --store-key "$KEY"
+eventually "$BUILD/cairnctl" restore "$DIR/archive" --key "$KEY" --table card --as copy --dry-run --url "$(node_http 1)"
+stop_node 1 && stop_node 2 && stop_node 3
 
 # ---- a standby, and a restore from its own archive ----
 at 5 5 'the source is an encrypted cluster' standby follow "$DIR/archive" --key "$KEY" --wait
