@@ -229,6 +229,15 @@ void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
                         env_mono_ns(node->env) + LIFE_NS);
 }
 
+void object_locks_note_published(struct session *s, uint64_t sent_ns)
+{
+    /* A node ignores renewals for only LIFE_NS. If a silent node has delayed the commit, a renewal
+     * may have brought the requests back on the others, and FORGET must remove them again. */
+    bool was_prompt = env_mono_ns(s->node->env) - sent_ns < LIFE_NS / 2;
+    if (s->txn.locks)
+        s->txn.locks->is_published = was_prompt;
+}
+
 /* Returns the current members of the cluster. A node that has joined since a lock request was sent
  * to all nodes is included, and fails the CONFIRM step because it has no record of the request. */
 static struct node_set all_nodes(const struct sql_node *node)

@@ -99,6 +99,8 @@ void object_locks_renew_loop(struct task *task, struct sql_node *node);
 /* Removes from this node's memory all strong lock requests of `owner`, a transaction that has
  * ended. */
 void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner);
+/* Notes that the other nodes have answered a PUBLISH that was sent at that monotonic time. */
+void object_locks_note_published(struct session *s, uint64_t sent_ns);
 void object_locks_close(struct sql_node *node);
 
 /* ---- shared by the files of this folder ------------------------------------------------------ */

@@ -286,14 +286,15 @@ int ddl_node_publish(struct task *task, struct session *s, const struct catalog_
     }
     node_catalog_apply(s->node->catalog, own, n, commit_ts);
     struct err why;
+    uint64_t began_ns = env_mono_ns(s->node->env);
     task_mask(task);
     int rc = catalog_lease_tell_all(task, s->node, METHOD_PUBLISH, &msg, &why);
     task_unmask(task);
     if (rc)
         rc = err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                      "the change was committed, but not every node was notified: %s", why.message);
-    else if (s->txn.locks)
-        s->txn.locks->is_published = true;
+    else
+        object_locks_note_published(s, began_ns);
     for (uint32_t i = 0; i < n; i++)
         cat_object_unref(own[i].object);
     free(own);
