@@ -121,7 +121,8 @@ int backup_round_ask(struct backup_round *r, struct err *err)
 
     /* A group that is lost during a round can be left out only by a new round. The round's snapshot
      * can expire while it waits for that group, because no node keeps it between two attempts. */
-    bool is_lost = rc == ERR_SYSTEM_ERROR || (rc == ERR_SNAPSHOT_TOO_OLD && has_missed_group);
+    bool has_expired = rc == ERR_SNAPSHOT_TOO_OLD && !r->must_restart; /* No node has restarted. */
+    bool is_lost = rc == ERR_SYSTEM_ERROR || (has_expired && has_missed_group);
     r->must_restart |= is_lost && r->job->allows_partial && r->opened.len && !r->file.is_partial &&
                        !r->has_lost_group;
     r->has_lost_group |= r->must_restart && is_lost;
