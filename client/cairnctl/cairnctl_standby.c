@@ -190,6 +190,9 @@ static int await_source(struct contact *c, const struct ctl_arguments *a, uint64
         return rc;
 
     uint64_t limit_ms = ctl_clock_ms() + CATCH_UP_LEASES * c->state.lease_ms;
+    if (is_for_load && until_ms < limit_ms)
+        limit_ms = until_ms;
+
     while (has_error(c, STANDBY_AHEAD_SO_FAR) && ctl_clock_ms() < limit_ms) {
         backup_progress(&c->shown_us, "waiting for the source to catch up");
         ctl_sleep_ms(POLL_MS);
