@@ -2,16 +2,19 @@
 # steps.sh adds up the results of the steps of .ci/run and .ci/full. A skipped test is a failure.
 export CI=true
 STEPS=$(mktemp -d)
-trap 'rm -rf "$STEPS"' EXIT
+spare=
+trap '[ -z "$spare" ] || kill "$spare"; rm -rf "$STEPS"' EXIT
 trap 'exit 1' INT TERM
 TOTAL='^[0-9][0-9]* passed, [0-9][0-9]* failed$'
 passed=0
 failed=0
 
+has_stopped() { [ -n "${STOP_EARLY:-}" ] && [ "$failed" -gt 0 ]; }
+
 # run_step COMMAND... shows and keeps the output of a command, and sets status. After a failure with
 # STOP_EARLY=1, it only notes that the command was left out, and fails.
 run_step() {
-    if [ -n "${STOP_EARLY:-}" ] && [ "$failed" -gt 0 ]; then
+    if has_stopped; then
         echo "$*: left out after a failure" >>"$STEPS/summary"
         return 1
     fi
@@ -45,7 +48,27 @@ END
     failed=$((failed + bad))
 }
 
+# spare_step COMMAND... starts a test step in the processor time that the later steps leave. end_steps
+# waits for it, and shows its output. A script can have one such step.
+spare_step() {
+    tests/when_idle.sh "$@" </dev/null >"$STEPS/spare" 2>&1 &
+    spare=$! spare_command=$*
+}
+
+show_spare_step() {
+    cat "$STEPS/spare"
+    return "$spare_status"
+}
+
 end_steps() {
+    if [ -n "$spare" ]; then
+        echo "Waiting for $spare_command"
+        ! has_stopped || kill "$spare" 2>/dev/null
+        wait "$spare"
+        spare_status=$? spare=
+        test_step show_spare_step "$spare_command"
+    fi
+
     echo
     cat "$STEPS/summary"
     echo "$(grep -ac ': skipped: ' "$STEPS/summary") skipped, $(grep -ac ': retried: ' "$STEPS/summary") retried"

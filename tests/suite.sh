@@ -319,7 +319,8 @@ list_static() {
 
 list_slow() {
     suite simulations
-    background sim/bugs tests/sim/bugs.sh "$B" named
+    # list_bugs includes the named bugs.
+    case " $LISTS " in *' bugs '*) ;; *) background sim/bugs tests/sim/bugs.sh "$B" named ;; esac
     simulation raft:more_seeds raft --seeds 501..2000
     simulation store:more_seeds store --seeds 7..20
     simulation engine:more_seeds engine --seeds 16..40
