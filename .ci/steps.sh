@@ -48,8 +48,8 @@ END
     failed=$((failed + bad))
 }
 
-# spare_step COMMAND... starts a test step in the processor time that the later steps leave. end_steps
-# waits for it, and shows its output. A script can have one such step.
+# spare_step COMMAND... starts a test step in the processor time that the later steps leave. Only one
+# can run at a time. end_spare_step waits for it, and shows its output.
 spare_step() {
     tests/when_idle.sh "$@" </dev/null >"$STEPS/spare" 2>&1 &
     spare=$! spare_command=$*
@@ -60,15 +60,15 @@ show_spare_step() {
     return "$spare_status"
 }
 
-end_steps() {
-    if [ -n "$spare" ]; then
-        echo "Waiting for $spare_command"
-        ! has_stopped || kill "$spare" 2>/dev/null
-        wait "$spare"
-        spare_status=$? spare=
-        test_step show_spare_step "$spare_command"
-    fi
+end_spare_step() {
+    echo "Waiting for $spare_command"
+    ! has_stopped || kill "$spare" 2>/dev/null
+    wait "$spare"
+    spare_status=$? spare=
+    test_step show_spare_step "$spare_command"
+}
 
+end_steps() {
     echo
     cat "$STEPS/summary"
     echo "$(grep -ac ': skipped: ' "$STEPS/summary") skipped, $(grep -ac ': retried: ' "$STEPS/summary") retried"
