@@ -23,6 +23,7 @@ struct kv_replica {
     enum kv_replica_state state;
     uint64_t row_count, checksum;
     const char *why; /* The reason why the replica is corrupt or unchecked, or NULL. */
+    bool lacks_keys; /* The node has answered that its replica does not have the keys. */
 };
 
 struct kv_replicas {

@@ -260,10 +260,11 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
            wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
         ;
     struct group_tablet *tablet = group_tablet_find(group, s->id);
-    if (group->stopped || group->snapshot.is_installing || group->applied.complete < index ||
-        !tablet || !keeps_keys(s, &range))
-        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "the replica is behind, or does not have the tablet");
+    if (group->stopped || group->snapshot.is_installing || group->applied.complete < index)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the replica is behind");
+    if (!tablet || !keeps_keys(s, &range))
+        return err_set(err, ERR_UNDEFINED_OBJECT, "the replica does not have the tablet");
+
     struct time_ranges gaps;
     group_storage_gaps(group, s->id.storage, &gaps);
     if (range.ts < group_storage_gc_threshold(group, s->id.storage) ||

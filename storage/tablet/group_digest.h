@@ -40,8 +40,8 @@ int replica_applied_index(struct task *task, struct store *store, const struct r
                           uint64_t *index, struct err *err) MUST_CHECK;
 /* Computes the row count and checksum of the replica's rows as of `ts`, after the replica has
  * applied `index`. Fails with object_not_in_prerequisite_state (55000) if the replica does not
- * catch up in time or lacks the keys, and with snapshot_too_old (72000) if `ts` is below its
- * garbage collection threshold. */
+ * catch up in time, with undefined_object (42704) if it lacks the keys, and with snapshot_too_old
+ * (72000) if `ts` is below its garbage collection threshold. */
 int replica_digest(struct task *task, struct store *store, const struct replica_address *at,
                    uint64_t index, hlc_time ts, struct replica_digest *out,
                    struct err *err) MUST_CHECK;

@@ -37,6 +37,7 @@ static void note_failure(struct kv_replica *replica, const struct err *why, stru
 {
     replica->state = why->code == ERR_DATA_CORRUPTED ? KV_REPLICA_CORRUPT : KV_REPLICA_UNCHECKED;
     replica->why = arena_strdup(arena, why->message);
+    replica->lacks_keys = why->code == ERR_UNDEFINED_OBJECT;
 }
 
 static void checksum_replicas(struct task *task, struct kv *kv, struct replica_address at,
@@ -147,12 +148,21 @@ static bool do_all_agree(const struct kv_replicas *all)
     return true;
 }
 
+static bool does_any_lack_keys(const struct kv_replicas *all)
+{
+    for (uint32_t i = 0; i < all->count; i++)
+        if (all->items[i].lacks_keys)
+            return true;
+    return false;
+}
+
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
                         uint16_t shard, const struct kv_span *span, struct arena *arena,
                         struct kv_replicas *out, struct err *err)
 {
+    enum { REPEATS_MAX = 10 };
     struct kv_ranges pieces = kv_range_route(kv, schema, shard, span, arena);
-    while (pieces.count) {
+    for (uint32_t repeat_count = 0; pieces.count;) {
         const struct kv_range *piece = pieces.items;
         if (compare_piece(task, kv, schema, piece, arena, out, err) ||
             (!do_all_agree(out) && kv_range_refresh(task, kv, schema, err)))
@@ -168,6 +178,11 @@ int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema
             continue;
         }
 
+        /* The keys may have left the group during the comparison, and have returned since. */
+        if (does_any_lack_keys(out) && repeat_count++ < REPEATS_MAX)
+            continue;
+
+        repeat_count = 0;
         pieces.items++;
         if (--pieces.count)
             out = out->next = arena_new(arena, struct kv_replicas);

@@ -68,7 +68,7 @@ on 6 "COMMIT PREPARED 'vector'"
 nearest() { on 6 "SET enable_seqscan = off; SELECT id FROM point ORDER BY v <-> '[0, 0]' LIMIT 2" | xargs; }
 check 'its rows' '29512|150|0 2' "$(on 6 'SELECT sum(balance), (SELECT count(*) FROM wide) FROM account')|$(nearest)"
 check 'the rebuilt vector index' '0 2' "$(on 6 'REINDEX INDEX nearby' && nearest)"
-at 6 0 '' check
+at 6 0 'skipped: 0' check
 stop_node 6
 
 # ---- A point in time of an archive. ----

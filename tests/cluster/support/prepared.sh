@@ -10,6 +10,6 @@ SAMPLES=tests/cluster/backup/backups
 prepare_samples() { check_silent 'the sample transactions' sql "$(node_url "$1")" -f "$SAMPLES/prepared.sql"; }
 finish_samples() {
     check "$1" "$(cat "$SAMPLES/prepared_finish.out")" "$(sql "$(node_url "$2")" <"$SAMPLES/prepared_finish.sql" 2>&1)"
-    at "$2" 0 '' check
+    at "$2" 0 'skipped: 0' check
 }
 names_at() { on "$1" "SELECT string_agg(gid, ' ' ORDER BY gid) FROM pg_prepared_xacts"; }
