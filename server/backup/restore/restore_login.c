@@ -17,7 +17,9 @@ struct comparison {
 static bool is_member_here(const void *comparison, const char *of)
 {
     const struct comparison *c = comparison;
-    return login_is_member(c->plan->d->view, c->copy.client.role, of);
+    const char *role = c->copy.client.role;
+    /* A role that does not exist yet will be its own member too. */
+    return strcmp(role, of) == 0 || login_is_member(c->plan->d->view, role, of);
 }
 
 static bool was_member(const void *comparison, const char *of)
@@ -59,12 +61,27 @@ static bool report_gain(struct comparison *c, const char *role, const struct cat
     return wider != NULL;
 }
 
+/* Acts as report_gain for the roles that the rules single out, which may be created later. */
+static bool report_named_gain(struct comparison *c, const struct database_rules *list)
+{
+    for (const struct rule *rule = list->rules; rule; rule = rule->next) {
+        for (const struct rule_word *word = rule->roles; word; word = word->next) {
+            bool is_group = !word->is_quoted && word->text[0] == '+';
+            if (report_gain(c, word->text + is_group, NULL))
+                return true;
+        }
+    }
+
+    /* The keywords sameuser and samerole name a role after the database. */
+    return report_gain(c, list->client.database, NULL);
+}
+
 static void compare_for_each_role(struct comparison *c)
 {
     const struct restore_plan *p = c->plan;
     const struct cat_object *obj;
 
-    /* No role can have this name, so it stands for those that are created later. */
+    /* No role can have this name, so it stands for later ones that no rule names. */
     if (report_gain(c, "public", NULL))
         return;
 
@@ -80,6 +97,9 @@ static void compare_for_each_role(struct comparison *c)
     for (uint64_t at = 0; (obj = catalog_view_next(p->d->view, CLASS_ROLE, &at));)
         if (report_gain(c, obj->name, NULL))
             return;
+
+    if (!report_named_gain(c, &c->original))
+        (void)report_named_gain(c, &c->copy);
 }
 
 static const struct rule *parse_rules(struct restore_plan *p, const char *text)

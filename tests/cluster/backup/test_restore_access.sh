@@ -42,6 +42,12 @@ set_rules 'host app bob all reject' 'host copy ann all reject' 'host all all all
 at 1 5 'may admit role "bob" to "copy"' restore "$BAK" --database app --as copy
 set_rules 'host app all all scram-sha-256' 'host sameuser,cairn all all trust'
 at 1 5 'may admit role "ann" to "ann"' restore "$BAK" --database app --as ann
+set_rules 'host app dora all reject' 'host all all all trust'
+at 1 5 'may admit role "dora"' restore "$BAK" --database app --as copy --dry-run
+set_rules 'host app +guests all reject' 'host all all all trust'
+at 1 5 'may admit role "guests"' restore "$BAK" --database app --as copy --dry-run
+set_rules 'host sameuser all all trust'
+at 1 5 'may admit role "copy"' restore "$BAK" --database app --as copy --dry-run
 set_rules 'host app,copy bob all reject' 'host all all all trust'
 at 1 0 'restored database copy' restore "$BAK" --database app --as copy
 set_rules 'host app,cairn all all trust'
