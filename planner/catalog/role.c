@@ -68,8 +68,8 @@ static void add_once(struct role_set *set, uint32_t role)
         buf_put_le32(&set->oids, role);
 }
 
-static bool is_followed(const struct cat_role *member, const struct cat_membership *m,
-                        enum role_reach reach)
+bool role_follows(const struct cat_role *member, const struct cat_membership *m,
+                  enum role_reach reach)
 {
     if (reach == ROLE_INHERITED)
         return m->always_inherits || (!m->never_inherits && !member->no_inherit);
@@ -88,7 +88,7 @@ void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t 
         uint32_t member = role_set_at(set, i);
         const struct cat_role *attributes = role_attributes(v, member);
         for (uint32_t k = 0; k < attributes->n_memberships; k++)
-            if (is_followed(attributes, &attributes->memberships[k], reach))
+            if (role_follows(attributes, &attributes->memberships[k], reach))
                 add_once(set, attributes->memberships[k].role);
         if (database && database->owner == member)
             add_once(set, ROLE_DATABASE_OWNER);

@@ -46,6 +46,9 @@ struct role_set {
     struct buf oids;
 };
 enum role_reach { ROLE_INHERITED, ROLE_ANY_CHAIN, ROLE_SETTABLE, ROLE_ANY_GRANT };
+/* Returns true if chains of the kind `reach` pass through this membership of `member`. */
+bool role_follows(const struct cat_role *member, const struct cat_membership *m,
+                  enum role_reach reach);
 void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
                    enum role_reach reach);
 void role_set_done(struct role_set *set);

@@ -12,6 +12,7 @@ struct comparison {
     struct restore_plan *plan;
     struct database_rules copy, original;
     const struct cat_object *saved_role; /* The backup's version of the role, or NULL. */
+    struct hashmap compared;             /* The names of the roles that have been compared. */
 };
 
 static bool is_member_here(const void *comparison, const char *of)
@@ -34,6 +35,9 @@ static bool was_member(const void *comparison, const char *of)
     intmap_put(&groups, c->saved_role->oid, (void *)c->saved_role);
     for (size_t at = 0; (role = restore_plan_next(&groups, &at)) && strcmp(role->name, of) != 0;) {
         for (uint32_t i = 0; i < role->role->n_memberships; i++) {
+            if (!role_follows(role->role, &role->role->memberships[i], ROLE_ANY_CHAIN))
+                continue;
+
             uint32_t oid = role->role->memberships[i].role;
             const struct cat_object *group = restore_plan_saved(c->plan, oid);
             group = group ? group : role_predefined(oid);
@@ -48,8 +52,14 @@ static bool was_member(const void *comparison, const char *of)
 /* Lists the loss and returns true if the role may gain access. */
 static bool report_gain(struct comparison *c, const char *role, const struct cat_object *saved)
 {
+    /* The backup's roles come first, because only they have the original's memberships. */
+    if (hashmap_put(&c->compared, role, strlen(role), c) && !saved)
+        return false;
+
     task_tick(c->plan->d->task, 100);
-    c->copy.client.role = c->original.client.role = role;
+    c->copy.client.role = role;
+    /* The first superuser can have another name in each cluster. */
+    c->original.client.role = saved && !c->plan->request->is_same_cluster ? saved->name : role;
     c->saved_role = saved;
 
     const struct rule *wider = rule_compare_find_wider(&c->copy, &c->original);
@@ -134,10 +144,14 @@ void restore_login_check(struct restore_plan *p)
         c.original.maps = saved_maps ? saved_maps : "";
     }
 
-    if (!request->is_same_cluster && is_insecure && saved_rules)
+    if (!request->is_same_cluster && is_insecure && saved_rules) {
         restore_plan_lose(
             p, "the login rules for database \"%s\", because this node runs with --insecure",
             request->root->name);
-    else
-        compare_for_each_role(&c);
+        return;
+    }
+
+    hashmap_init(&c.compared);
+    compare_for_each_role(&c);
+    hashmap_done(&c.compared);
 }

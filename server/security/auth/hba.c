@@ -256,13 +256,19 @@ static bool is_for_loopback(const struct rule *rule)
                : memcmp(rule->address, loopback_v6, sizeof loopback_v6) == 0 && rule->mask[15];
 }
 
+bool rule_is_for_this_machine(const struct rule *rule)
+{
+    /* A proxy may name a loopback address, but the trust is meant for this machine. */
+    return rule->place == RULE_SAME_HOST ||
+           (rule->place == RULE_NETWORK && rule->method == RULE_TRUST && is_for_loopback(rule));
+}
+
 static bool matches_address(const struct rule *rule, const struct rule_client *c)
 {
-    if (rule->place != RULE_NETWORK)
-        return rule->place == RULE_ANYWHERE || c->is_here;
-    /* A proxy may name a loopback address, but the trust is meant for this machine. */
-    if (rule->method == RULE_TRUST && !c->is_here && is_for_loopback(rule))
+    if (!c->is_here && rule_is_for_this_machine(rule))
         return false;
+    if (rule->place != RULE_NETWORK)
+        return true;
     for (int i = 0; i < 16; i++)
         if ((rule->address[i] ^ c->address[i]) & rule->mask[i])
             return false;

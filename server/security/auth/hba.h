@@ -84,6 +84,8 @@ static inline bool rule_is_central(const struct rule *rule)
 }
 /* Returns true if the rule's network consists of IPv4 addresses. */
 bool rule_is_for_v4(const struct rule *rule);
+/* Returns true if no client on another machine matches the rule, whatever its address. */
+bool rule_is_for_this_machine(const struct rule *rule);
 const char *rule_kind_name(enum rule_kind kind);
 const char *rule_method_name(enum rule_method method);
 /* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */

@@ -10,21 +10,27 @@ struct selection {
     size_t count;
 };
 
-static struct selection select_rules(const struct database_rules *from, enum rule_kind connection,
-                                     struct arena *arena)
+struct connection {
+    bool is_local, has_tls, is_here;
+};
+
+static struct selection select_rules(const struct database_rules *from,
+                                     struct connection connection, struct arena *arena)
 {
     size_t capacity = 0;
     for (const struct rule *rule = from->rules; rule; rule = rule->next)
         capacity++;
 
     struct rule_client client = from->client;
-    client.is_local = connection == RULE_LOCAL;
-    client.has_tls = connection == RULE_HOSTSSL;
+    client.is_local = connection.is_local;
+    client.has_tls = connection.has_tls;
 
     struct selection selected = {.rules = arena_array(arena, const struct rule *, capacity)};
-    for (const struct rule *rule = from->rules; rule; rule = rule->next)
-        if (hba_applies_somewhere(rule, &client))
+    for (const struct rule *rule = from->rules; rule; rule = rule->next) {
+        bool is_reached = connection.is_here || !rule_is_for_this_machine(rule);
+        if (is_reached && hba_applies_somewhere(rule, &client))
             selected.rules[selected.count++] = rule;
+    }
     return selected;
 }
 
@@ -119,7 +125,13 @@ static const struct rule *find_wider(struct selection copy, struct selection ori
 const struct rule *rule_compare_find_wider(const struct database_rules *copy,
                                            const struct database_rules *original)
 {
-    static const enum rule_kind connections[] = {RULE_LOCAL, RULE_HOSTSSL, RULE_HOSTNOSSL};
+    static const struct connection connections[] = {
+        {.is_local = true, .is_here = true},
+        {.has_tls = true, .is_here = true},
+        {.is_here = true},
+        {.has_tls = true},
+        {},
+    };
     bool has_same_maps = strcmp(copy->maps, original->maps) == 0;
 
     struct arena arena;

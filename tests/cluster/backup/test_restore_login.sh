@@ -35,5 +35,11 @@ set_rules 2 'host copy +guests all reject' 'hostssl all all all scram-sha-256'
 has 'a role that lacks its membership' 'may admit role "bob"' "$(try strict)"
 on 2 'GRANT guests TO bob'
 has 'the same rules and memberships' 'would restore' "$(try strict)"
+
+on 1 'CREATE ROLE staff; GRANT staff TO bob'
+set_rules 1 'hostssl app +staff all scram-sha-256'
+has 'the backup that admits a group' 'whole as of' "$(at 1 backup create "$DIR/staff" --pace 100)"
+set_rules 2 'hostssl copy bob all scram-sha-256'
+has 'a member of the original group' 'would restore' "$(try staff)"
 node_down 1 2
 end_rounds

@@ -64,6 +64,9 @@ static void test_examples(void **state)
          "host copy all 192.0.2.128/25 md5",
          0},
         {"host app all all trust\nhost copy all samehost md5", 0},
+        {"host app,copy all 127.0.0.1/32 trust\nhost app all 127.0.0.1/32 reject\n"
+         "host all all all md5",
+         3},
         {"local app all peer-or-scram\nlocal copy all peer", 0},
         {"local app all peer\nlocal copy all peer-or-scram", 2},
     };
@@ -101,8 +104,9 @@ static void test_no_client_gains(void **state)
             buf_printf(&text, "%s ", DRAW("host", "host", "hostssl", "hostnossl"));
             buf_printf(&text, "%s ", DRAW("all", "app", "copy", "app,copy", "sameuser"));
             buf_printf(&text, "%s ", DRAW("all", "all", "ann", "+staff", "copy"));
-            buf_printf(&text, "%s ",
-                       DRAW("all", "samehost", "192.0.2.0/24", "192.0.2.0/25", "::/0"));
+            buf_printf(
+                &text, "%s ",
+                DRAW("all", "samehost", "192.0.2.0/24", "192.0.2.0/25", "::/0", "127.0.0.1/32"));
             buf_printf(&text, "%s\n", DRAW("reject", "trust", "md5", "password"));
         }
 
@@ -120,7 +124,8 @@ static void test_no_client_gains(void **state)
         for (int i = 0; !is_wider && i < 64; i++) {
             client.has_tls = i & 1;
             client.is_here = i & 2;
-            const char *address = DRAW("192.0.2.1", "192.0.2.200", "198.51.100.1", "2001:db8::1");
+            const char *address =
+                DRAW("192.0.2.1", "192.0.2.200", "127.0.0.1", "198.51.100.1", "2001:db8::1");
             assert_true(rule_address_parse(address, client.address));
             assert_false(admits_more(&copy, &original, client));
         }
