@@ -135,12 +135,13 @@ static node_id choose_node(struct kv *kv, uint32_t group, uint32_t attempt, node
     return route.n_replicas ? route.nodes[attempt % route.n_replicas] : 0;
 }
 
-static int fail_no_leader(const struct txn_call *call, uint64_t now_ns, uint8_t status,
-                          struct err *err)
+static int fail_no_leader(struct kv *kv, const struct txn_call *call, uint64_t now_ns,
+                          uint8_t status, struct err *err)
 {
     if (call->deadline_ns && now_ns >= call->deadline_ns)
         return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
-    if (status == TXN_BUSY)
+    /* A leader that has lost its majority also answers that it is busy, until it resigns. */
+    if (status == TXN_BUSY && !kv_group_is_lost(kv, call->group))
         return err_set(err, ERR_SYSTEM_ERROR, "group %u was too busy to accept the request in time",
                        call->group);
     return kv_fail_lost_group(call->group, err);
@@ -354,7 +355,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         uint64_t now = env_mono_ns(kv->env);
         if (now >= until || (attempt && is_leader_overdue(kv, call, heard)) ||
             atomic_load(&kv->stopping))
-            return fail_no_leader(call, now, result->status, err);
+            return fail_no_leader(kv, call, now, result->status, err);
         uint64_t left = attempt_timeout_ns(kv, call, now);
         bool maybe = false, may_send = true;
         node_id to = choose_node(kv, call->group, attempt, hint);
