@@ -88,8 +88,15 @@ promote() {
     at $((15 - old - primary)) 5 'has already been promoted' standby promote
     eventually holds "$old" "SELECT role = 'demoted' FROM cairn_stat_standby"
     await_archive
-    if [ "$2" = none ]; then follow "$old"; else follow "$old" --accept-loss; fi
+
+    # The other standby gets the lost commits from the old primary's archive. It may discard them
+    # without --accept-loss only while it knows that the demoted cluster still has them.
+    case $2 in kill | pause)
+        eventually has_applied $((15 - old - primary)) "$(on "$old" 'SELECT clock_timestamp()')"
+        ;;
+    esac
     follow $((15 - old - primary))
+    if [ "$2" = none ]; then follow "$old"; else follow "$old" --accept-loss; fi
 }
 
 switch_over() {
