@@ -13,14 +13,20 @@ struct comparison {
     struct database_rules copy, original;
     const struct cat_object *saved_role; /* The backup's version of the role, or NULL. */
     struct hashmap compared;             /* The names of the roles that have been compared. */
+    const char *groups[2];               /* Those of a role that is created later, or NULL. */
 };
+
+/* A role that does not exist yet will be its own member too. */
+static bool belongs_to(const struct comparison *c, const char *role, const char *of)
+{
+    return role && (strcmp(role, of) == 0 || login_is_member(c->plan->d->view, role, of));
+}
 
 static bool is_member_here(const void *comparison, const char *of)
 {
     const struct comparison *c = comparison;
-    const char *role = c->copy.client.role;
-    /* A role that does not exist yet will be its own member too. */
-    return strcmp(role, of) == 0 || login_is_member(c->plan->d->view, role, of);
+    return belongs_to(c, c->copy.client.role, of) || belongs_to(c, c->groups[0], of) ||
+           belongs_to(c, c->groups[1], of);
 }
 
 static bool was_member(const void *comparison, const char *of)
@@ -86,6 +92,56 @@ static bool report_named_gain(struct comparison *c, const struct database_rules 
     return report_gain(c, list->client.database, NULL);
 }
 
+/* Appends the names of the groups whose members the rules single out. */
+static void list_groups(const struct database_rules *list, struct buf *names)
+{
+    for (const struct rule *rule = list->rules; rule; rule = rule->next)
+        for (const struct rule_word *word = rule->roles; word; word = word->next)
+            if (!word->is_quoted && word->text[0] == '+')
+                buf_put(names, word->text + 1, strlen(word->text + 1) + 1);
+
+    /* The keyword samerole names a group after the database. */
+    buf_put(names, list->client.database, strlen(list->client.database) + 1);
+}
+
+/* Acts as report_gain for a later role that no rule names, and that belongs to c->groups. */
+static bool report_member_gain(struct comparison *c)
+{
+    task_tick(c->plan->d->task, 100);
+    c->copy.client.role = c->original.client.role = "public";
+    c->saved_role = NULL;
+
+    const struct rule *wider = rule_compare_find_wider(&c->copy, &c->original);
+    if (wider)
+        restore_plan_lose(c->plan,
+                          "the login rules for database \"%s\", because line %u of this cluster's "
+                          "rules may admit a member of \"%s\" and \"%s\" to \"%s\" on other terms",
+                          c->original.client.database, wider->line, c->groups[0], c->groups[1],
+                          c->copy.client.database);
+    return wider != NULL;
+}
+
+/* One rule decides a login to each database, so two groups suffice to show any difference. */
+static void compare_for_later_members(struct comparison *c)
+{
+    struct buf old = {0}, new = {0};
+    list_groups(&c->original, &old);
+    list_groups(&c->copy, &new);
+
+    bool has_gain = false;
+    for (size_t i = 0; !has_gain && i < old.len; i += strlen(c->groups[0]) + 1) {
+        c->groups[0] = (const char *)old.data + i;
+        for (size_t k = 0; !has_gain && k < new.len; k += strlen(c->groups[1]) + 1) {
+            c->groups[1] = (const char *)new.data + k;
+            has_gain = report_member_gain(c);
+        }
+    }
+
+    c->groups[0] = c->groups[1] = NULL;
+    buf_done(&old);
+    buf_done(&new);
+}
+
 static void compare_for_each_role(struct comparison *c)
 {
     const struct restore_plan *p = c->plan;
@@ -108,8 +164,8 @@ static void compare_for_each_role(struct comparison *c)
         if (report_gain(c, obj->name, NULL))
             return;
 
-    if (!report_named_gain(c, &c->original))
-        (void)report_named_gain(c, &c->copy);
+    if (!report_named_gain(c, &c->original) && !report_named_gain(c, &c->copy))
+        compare_for_later_members(c);
 }
 
 static const struct rule *parse_rules(struct restore_plan *p, const char *text)

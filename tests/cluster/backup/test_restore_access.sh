@@ -46,6 +46,10 @@ set_rules 'host app dora all reject' 'host all all all trust'
 at 1 5 'may admit role "dora"' restore "$BAK" --database app --as copy --dry-run
 set_rules 'host app +guests all reject' 'host all all all trust'
 at 1 5 'may admit role "guests"' restore "$BAK" --database app --as copy --dry-run
+set_rules 'host app +guests all reject' 'host all +staff all trust' 'host cairn all all trust'
+at 1 5 'a member of "guests" and "staff"' restore "$BAK" --database app --as copy --dry-run
+set_rules 'host all guests all reject' 'host app +guests all reject' 'host all all all trust'
+at 1 5 'a member of "guests"' restore "$BAK" --database app --as copy --dry-run
 set_rules 'host sameuser all all trust'
 at 1 5 'may admit role "copy"' restore "$BAK" --database app --as copy --dry-run
 set_rules 'host app,copy bob all reject' 'host all all all trust'
