@@ -31,8 +31,9 @@ $(B)/tests/fuzz/fuzz_editor $(B)/tests/unit/client/test_cairnsql_complete: $(B)/
 # Backups, and the tests of their files.
 BACKUP_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/backup/*.c client/s3/*.c)))
 $(BACKUP_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
-$(BACKUP_OBJ): | $(GEN_HDR_base)
+$(BACKUP_OBJ): | $(GEN_HDR_base) $(B)/gen/libxml
 $(B)/obj/tests/fuzz/fuzz_backup.o: CFLAGS_ALL += -DFUZZ_STANDALONE
+$(B)/obj/tests/fuzz/fuzz_backup.o: | $(B)/gen/libxml
 $(B)/tests/fuzz/fuzz_backup $(addprefix $(B)/tests/unit/client/test_backup_,cache chain feed keys): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

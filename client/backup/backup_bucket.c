@@ -15,6 +15,7 @@
 #include "client/s3/s3_lease.h"
 #include "client/s3/s3_text.h"
 #include "client/s3/s3_upload.h"
+#include "client/s3/s3_xml.h"
 
 enum {
     FRONT_BYTES = 64,
@@ -70,10 +71,10 @@ static struct key key_of(const struct bucket *b, uint64_t number)
 
 /* ---- listing ---- */
 
-static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
+static void take_page(struct bucket *b, const xmlNode *page, uint64_t *highest)
 {
     size_t skip = strlen(b->prefix);
-    for (struct buf_reader entry; s3_xml_next(&in, "Contents", &entry);) {
+    for (const xmlNode *entry = NULL; (entry = s3_xml_find(page, entry, "Contents"));) {
         struct key key;
         char size[24];
         if (!s3_xml_text(entry, "Key", key.s, sizeof key.s) ||
@@ -97,10 +98,10 @@ static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
     }
 }
 
-static void take_folders(struct bucket *b, struct buf_reader in)
+static void take_folders(struct bucket *b, const xmlNode *page)
 {
     size_t skip = strlen(b->prefix);
-    for (struct buf_reader entry; s3_xml_next(&in, "CommonPrefixes", &entry);) {
+    for (const xmlNode *entry = NULL; (entry = s3_xml_find(page, entry, "CommonPrefixes"));) {
         struct key key;
         if (!s3_xml_text(entry, "Prefix", key.s, sizeof key.s) ||
             strncmp(key.s, b->prefix, skip) != 0)
@@ -123,19 +124,20 @@ static int list_page(struct bucket *b, char *token, size_t size, uint64_t *highe
     buf_put_u8(&query, 0);
     struct s3_request r = {.method = "GET", .key = "", .query = (const char *)query.data};
     int rc = s3_ask(b->s3, &r, err);
-    struct buf_reader in = buf_reader_of(r.answer.data, r.answer.len);
+    xmlNode *page = s3_xml_parse(buf_reader_of(r.answer.data, r.answer.len));
     token[0] = 0;
-    if (!rc && (!s3_xml_text(in, "IsTruncated", more, sizeof more) ||
+    if (!rc && (!s3_xml_text(page, "IsTruncated", more, sizeof more) ||
                 (strcmp(more, "true") == 0 &&
-                 !(s3_xml_text(in, "NextContinuationToken", token, size) && *token)))) {
+                 !(s3_xml_text(page, "NextContinuationToken", token, size) && *token)))) {
         rc = err_set(err, ERR_IO_ERROR, "the response for %s is not a list of objects",
                      b->store.place);
         err_hint(err, "Check that the endpoint is an S3-compatible object store.");
     }
     if (!rc) {
-        take_page(b, in, highest);
-        take_folders(b, in);
+        take_page(b, page, highest);
+        take_folders(b, page);
     }
+    s3_xml_free(page);
     buf_done(&r.answer);
     buf_done(&query);
     return rc;
@@ -266,7 +268,7 @@ static int fetch_file(struct backup_store *s, uint64_t number, size_t len, struc
     int rc = s3_ask(b->s3, &r, err);
 
     char code[80];
-    s3_xml_text(buf_reader_of(r.answer.data, r.answer.len), "Code", code, sizeof code);
+    s3_xml_answer_text(buf_reader_of(r.answer.data, r.answer.len), "Code", code, sizeof code);
     *is_found = r.status == S3_OK;
     if (!rc && *is_found) {
         buf_put(out, r.answer.data, r.answer.len < len ? r.answer.len : len);

@@ -12,6 +12,7 @@
 #include "base/os/web_transfer.h"
 #include "client/s3/s3_keys.h"
 #include "client/s3/s3_sign.h"
+#include "client/s3/s3_xml.h"
 
 enum {
     CONNECT_S = 10,
@@ -285,17 +286,25 @@ static struct buf_reader read_answer(const struct s3_request *r)
     return buf_reader_of(r->answer.data, r->answer.len);
 }
 
+/* A truncated response confirms nothing. */
+static bool is_confirmed(const struct s3_request *r)
+{
+    xmlNode *root = s3_xml_parse(read_answer(r));
+    bool is_success = root && !s3_xml_find(root, NULL, "Error");
+    s3_xml_free(root);
+    return is_success;
+}
+
 static void take_answer(const struct transfer *t)
 {
     struct s3_request *r = t->request;
-    struct buf_reader in = read_answer(r), error;
     time_t written = curl_getdate(find_header(t, "Last-Modified"), NULL);
     time_t now = curl_getdate(find_header(t, "Date"), NULL);
     curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
     r->status = r->status / 100 == 2 ? S3_OK : r->status;
     /* Completing a multipart upload returns status 200 at once, and reports any error in the body.
      */
-    if (r->status == S3_OK && strcmp(r->method, "POST") == 0 && s3_xml_next(&in, "Error", &error))
+    if (r->status == S3_OK && strcmp(r->method, "POST") == 0 && !is_confirmed(r))
         r->status = 500;
     snprintf(r->etag, sizeof r->etag, "%s", find_header(t, "ETag"));
     r->size_bytes = strtoull(find_header(t, "Content-Length"), NULL, 10);
@@ -377,8 +386,8 @@ static int check_response(const struct s3 *s3, const struct s3_request *r, struc
     char name[80], words[300];
     if (r->status == S3_OK)
         return 0;
-    s3_xml_text(read_answer(r), "Code", name, sizeof name);
-    s3_xml_text(read_answer(r), "Message", words, sizeof words);
+    s3_xml_answer_text(read_answer(r), "Code", name, sizeof name);
+    s3_xml_answer_text(read_answer(r), "Message", words, sizeof words);
     bool is_conditional = r->only_if_new || r->only_if_etag;
     if ((r->may_be_missing && r->status == S3_NOT_FOUND && strcmp(name, "NoSuchBucket") != 0) ||
         (is_conditional && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))

@@ -12,6 +12,7 @@
 
 #include "base/os/child_process.h"
 #include "base/os/web_transfer.h"
+#include "client/s3/s3_xml.h"
 
 enum { FILE_BYTES_MAX = 1 << 20, ANSWER_BYTES_MAX = 64 << 10, REQUEST_S = 10, PROCESS_S = 60 };
 
@@ -145,7 +146,7 @@ static void copy_harmless(const struct exchange *x, const char *name, char *out,
 {
     enum { PART_BYTES = 12 };
     size_t len = x->token.len < PART_BYTES ? x->token.len : PART_BYTES;
-    s3_xml_text(read_answer(x), name, out, size);
+    s3_xml_answer_text(read_answer(x), name, out, size);
     for (const char *at = out; strlen(at) >= len; at++) {
         if (memmem(x->token.data, x->token.len, at, len)) {
             *out = 0;

@@ -1,4 +1,4 @@
-/* s3_text.c: escapes URLs, and parses XML responses and credentials. */
+/* s3_text.c: escapes URLs, and parses credentials. */
 #include "client/s3/s3_text.h"
 
 #include <ctype.h>
@@ -8,6 +8,7 @@
 
 #include "base/json/json.h"
 #include "base/json/json_split.h"
+#include "client/s3/s3_xml.h"
 
 bool s3_url_has_domain(const char *url, const char *domain)
 {
@@ -32,7 +33,7 @@ void s3_put_escaped(struct buf *out, const char *text, bool is_path)
     }
 }
 
-/* ---- XML responses ---- */
+/* ---- credentials ---- */
 
 /* Advances `in` past the next occurrence of `text`, and sets *before to the bytes that preceded it.
  * Returns false if `text` does not occur. */
@@ -46,47 +47,6 @@ static bool skip_past(struct buf_reader *in, const char *text, struct buf_reader
     in->at = found + len;
     return true;
 }
-
-bool s3_xml_next(struct buf_reader *in, const char *name, struct buf_reader *content)
-{
-    char start[64], end[64];
-    snprintf(start, sizeof start, "<%s>", name);
-    snprintf(end, sizeof end, "</%s>", name);
-    return skip_past(in, start, content) && skip_past(in, end, content);
-}
-
-static char take_character(struct buf_reader *in)
-{
-    static const struct {
-        const char *entity;
-        char is;
-    } entities[] = {{"&amp;", '&'},   {"&lt;", '<'},  {"&gt;", '>'},  {"&quot;", '"'},
-                    {"&apos;", '\''}, {"&#34;", '"'}, {"&#39;", '\''}};
-    for (size_t i = 0; *in->at == '&' && i < sizeof entities / sizeof *entities; i++) {
-        size_t len = strlen(entities[i].entity);
-        if (buf_reader_left(in) >= len && memcmp(in->at, entities[i].entity, len) == 0) {
-            in->at += len;
-            return entities[i].is;
-        }
-    }
-    uint8_t byte = buf_take_u8(in);
-    /* Replace control characters, because the text may be printed. */
-    return (char)(byte < ' ' ? ' ' : byte);
-}
-
-bool s3_xml_text(struct buf_reader in, const char *name, char *out, size_t size)
-{
-    struct buf_reader content;
-    size_t len = 0;
-    bool found = s3_xml_next(&in, name, &content);
-    while (found && buf_reader_left(&content) && len + 1 < size)
-        out[len++] = take_character(&content);
-    found = found && !buf_reader_left(&content);
-    out[found ? len : 0] = 0;
-    return found;
-}
-
-/* ---- credentials ---- */
 
 static void copy_trimmed(struct buf_reader in, char *out, size_t size)
 {
@@ -195,12 +155,10 @@ bool s3_issued_parse(struct buf_reader in, enum s3_issued format, struct s3_cred
                                    {"Expiration", expiration, sizeof expiration},
                                    {"Version", version, sizeof version}};
     size_t count = sizeof fields / sizeof *fields - (format != S3_ISSUED_BY_PROCESS);
-    struct buf_reader element = {0};
     memset(out, 0, sizeof *out);
-    bool is_valid = format == S3_ISSUED_BY_STS ? s3_xml_next(&in, "Credentials", &element)
-                                               : read_json_fields(in, fields, count);
+    bool is_valid = format == S3_ISSUED_BY_STS || read_json_fields(in, fields, count);
     for (const struct field *f = fields; is_valid && f < fields + count; f++) {
-        is_valid = format != S3_ISSUED_BY_STS || s3_xml_text(element, f->name, f->text, f->size);
+        is_valid = format != S3_ISSUED_BY_STS || s3_xml_answer_text(in, f->name, f->text, f->size);
         for (const char *c = f->text; *c; c++)
             is_valid &= *c > ' ' && *c <= '~';
     }

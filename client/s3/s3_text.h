@@ -1,5 +1,5 @@
-/* s3_text.h: the text formats of the S3 protocol: URL escaping, XML responses, credentials files
- * and temporary credentials.
+/* s3_text.h: the text formats of the S3 protocol: URL escaping, credentials files and temporary
+ * credentials.
  *
  * The module does no I/O. Responses are untrusted, so an element that is truncated or too long is
  * treated as absent.
@@ -23,13 +23,6 @@ bool s3_url_has_domain(const char *url, const char *domain);
 /* Appends `text` percent-encoded as SigV4 requires. If `is_path` is true, slashes are not encoded.
  */
 void s3_put_escaped(struct buf *out, const char *text, bool is_path);
-
-/* Finds the next XML element called `name`, which must have no attributes. Sets *content to its
- * content and advances `in` past it. Returns false if there is none. */
-bool s3_xml_next(struct buf_reader *in, const char *name, struct buf_reader *content);
-/* Copies the text of the first XML element called `name` to `out`, and decodes its entities.
- * Returns false and leaves `out` empty if the element is absent or too long. */
-bool s3_xml_text(struct buf_reader in, const char *name, char *out, size_t size);
 
 /* Copies the value of `name` in the section [profile] of an AWS config or credentials file. Returns
  * false and leaves `out` empty if the value is absent, empty or too long. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/s3/s3_text.h"
+#include "client/s3/s3_xml.h"
 
 enum {
     PARTS_MAX = 10000, /* The maximum number of parts that S3 accepts. */
@@ -42,8 +43,8 @@ static int begin_parts(struct s3_upload *u, struct err *err)
 {
     struct s3_request r = {.method = "POST", .key = u->key, .query = "uploads="};
     int rc = s3_ask(u->s3, &r, err);
-    if (!rc &&
-        !s3_xml_text(buf_reader_of(r.answer.data, r.answer.len), "UploadId", u->id, sizeof u->id))
+    if (!rc && !s3_xml_answer_text(buf_reader_of(r.answer.data, r.answer.len), "UploadId", u->id,
+                                   sizeof u->id))
         rc = err_set(err, ERR_IO_ERROR, "the object store did not accept a multipart upload of %s",
                      u->key);
     buf_done(&r.answer);
@@ -148,13 +149,14 @@ int s3_upload_tidy(struct s3 *s3, const char *prefix, struct err *err)
 {
     struct s3_request r = {.method = "GET", .key = "", .may_be_missing = true};
     int rc = ask_about(s3, &r, "prefix=", prefix, "&uploads=", err);
-    struct buf_reader in = buf_reader_of(r.answer.data, r.answer.len), upload;
-    while (!rc && s3_xml_next(&in, "Upload", &upload)) {
+    xmlNode *root = rc ? NULL : s3_xml_parse(buf_reader_of(r.answer.data, r.answer.len));
+    for (const xmlNode *upload = NULL; (upload = s3_xml_find(root, upload, "Upload"));) {
         char found[KEY_BYTES_MAX + 1], id[S3_UPLOAD_ID_MAX];
         if (s3_xml_text(upload, "Key", found, sizeof found) &&
             has_prefix_in_folder(found, prefix) && s3_xml_text(upload, "UploadId", id, sizeof id))
             abort_upload(s3, found, id);
     }
+    s3_xml_free(root);
     buf_done(&r.answer);
     return rc;
 }

@@ -9,6 +9,7 @@
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_link.h"
 #include "client/s3/s3_text.h"
+#include "client/s3/s3_xml.h"
 #include "tests/fuzz/fuzz_main.h"
 
 enum { ENTRY_BYTES = 8 + BACKUP_SUM_BYTES };
@@ -83,15 +84,14 @@ static void try_events(const uint8_t *data, size_t size)
 static void try_s3_texts(const uint8_t *data, size_t size)
 {
     static struct s3_credentials credentials;
-    struct buf_reader in = buf_reader_of(data, size), entry;
+    struct buf_reader in = buf_reader_of(data, size);
     char key[8];
     if (s3_credentials_parse(in, "p", &credentials))
         assert(strlen(credentials.key_id) + strlen(credentials.secret) < size);
     for (enum s3_issued format = S3_ISSUED_BY_STS; format <= S3_ISSUED_BY_PROCESS; format++)
         if (s3_issued_parse(in, format, &credentials))
             assert(*credentials.secret && !strpbrk(credentials.token, " \r\n"));
-    while (s3_xml_next(&in, "C", &entry))
-        assert(s3_xml_text(entry, "K", key, sizeof key) ? strlen(key) < size : !*key);
+    assert(s3_xml_answer_text(in, "AccessKeyId", key, sizeof key) ? strlen(key) < size : !*key);
 }
 
 static void try_assignment(const uint8_t *data, size_t size)

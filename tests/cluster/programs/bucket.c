@@ -243,7 +243,10 @@ static void issue_credentials(struct exchange *x)
         is_sts ? unescape(find(form, "WebIdentityToken=", "&").s) : find_header(x, "authorization");
     if (strcmp(said.s, identity.s) != 0) {
         x->status = 400;
-        buf_printf(&x->answer, "<Code>InvalidIdentityToken</Code><Message>%s</Message>", said.s);
+        buf_printf(&x->answer,
+                   "<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>%s</Message></"
+                   "Error></ErrorResponse>",
+                   said.s);
         return;
     }
     time_t end_s = time(NULL) + (*life.s ? strtol(life.s, NULL, 10) : 3600);
@@ -251,7 +254,7 @@ static void issue_credentials(struct exchange *x)
     strftime(end.s, sizeof end.s, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&end_s, &tm));
     buf_printf(&x->answer,
                is_sts ? "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s"
-                        "</SecretAccessKey><SessionToken>%lld:%u:%s</SessionToken>"
+                        "</SecretAccessKey><SessionToken><![CDATA[%lld:%u:%s]]></SessionToken>"
                         "<Expiration>%s</Expiration></Credentials>"
                       : "{\"AccessKeyId\": \"%s\", \"SecretAccessKey\": \"%s\", "
                         "\"Token\": \"%lld:%u:%s\", \"Expiration\": \"%s\"}",
@@ -343,6 +346,8 @@ static void list_objects(struct exchange *x)
     int listed = 0, i = 0;
     snprintf(path, sizeof path, "%s/%s", x->path, prefix.s);
     int n = scandir(path, &entries, NULL, alphasort);
+    buf_put_text(&x->answer,
+                 "<ListBucketResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
     for (; i < n && listed < PAGE; i++) {
         const char *name = entries[i]->d_name;
         struct stat st;
@@ -365,6 +370,7 @@ static void list_objects(struct exchange *x)
     if (i < n)
         buf_printf(&x->answer, "<NextContinuationToken>%s</NextContinuationToken>",
                    entries[i - 1]->d_name);
+    buf_put_text(&x->answer, "</ListBucketResult>");
     while (n-- > 0)
         free(entries[n]);
     free(entries);
@@ -407,7 +413,7 @@ static void serve_upload(struct exchange *x)
     struct buf whole = {0};
     if (strcmp(x->query, "uploads=") == 0) {
         mkdir(dir.s, 0700);
-        buf_printf(&x->answer, "<UploadId>%s</UploadId>", dir.s);
+        buf_printf(&x->answer, "<Result><UploadId>%s</UploadId></Result>", dir.s);
     } else if (strcmp(find_parameter(x, "uploadId=").s, dir.s) != 0 || !exists(dir.s)) {
         refuse(x, 404, "NoSuchUpload");
     } else if (strcmp(x->method, "PUT") == 0) {
@@ -418,6 +424,8 @@ static void serve_upload(struct exchange *x)
             join_parts(x, dir.s, &whole);
         if (whole.len && x->status == 200)
             save(x, x->path, &whole);
+        if (whole.len && x->status == 200)
+            buf_put_text(&x->answer, "<?xml version=\"1.0\"?><CompleteMultipartUploadResult/>");
         for (int part = 1; x->status == 200 && rmdir(dir.s) && part < 100; part++) {
             snprintf(path, sizeof path, "%s/%d", dir.s, part);
             unlink(path);

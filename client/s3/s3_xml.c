@@ -1,0 +1,70 @@
+/* s3_xml.c: parses responses with libxml2. */
+#include "client/s3/s3_xml.h"
+
+#include <ctype.h>
+#include <libxml/parser.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+xmlNode *s3_xml_parse(struct buf_reader answer)
+{
+    /* A store may send blanks to keep the connection open, even before the XML declaration. */
+    while (buf_reader_left(&answer) && isspace(*answer.at))
+        answer.at++;
+    size_t len = buf_reader_left(&answer);
+    if (!len || len > INT_MAX)
+        return NULL;
+
+    xmlDoc *doc = xmlReadMemory((const char *)answer.at, (int)len, NULL, NULL,
+                                XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
+    return xmlDocGetRootElement(doc);
+}
+
+void s3_xml_free(xmlNode *root)
+{
+    if (root)
+        xmlFreeDoc(root->doc);
+}
+
+/* Searches `node`, its later siblings and their descendants. libxml2 limits the depth. */
+static const xmlNode *find_element(const xmlNode *node, const char *name)
+{
+    for (; node; node = node->next) {
+        if (node->type != XML_ELEMENT_NODE)
+            continue;
+        bool is_named = strcmp((const char *)node->name, name) == 0;
+        const xmlNode *found = is_named ? node : find_element(node->children, name);
+        if (found)
+            return found;
+    }
+    return NULL;
+}
+
+const xmlNode *s3_xml_find(const xmlNode *root, const xmlNode *previous, const char *name)
+{
+    return find_element(previous ? previous->next : root, name);
+}
+
+bool s3_xml_text(const xmlNode *parent, const char *name, char *out, size_t size)
+{
+    const xmlNode *element = parent ? find_element(parent->children, name) : NULL;
+    char *text = element ? (char *)xmlNodeGetContent(element) : NULL;
+    bool fits = text && strlen(text) < size;
+    snprintf(out, size, "%s", fits ? text : "");
+    xmlFree(text);
+
+    /* Replace control characters, because the text may be printed. */
+    for (char *c = out; *c; c++)
+        if ((unsigned char)*c < ' ')
+            *c = ' ';
+    return fits;
+}
+
+bool s3_xml_answer_text(struct buf_reader answer, const char *name, char *out, size_t size)
+{
+    xmlNode *root = s3_xml_parse(answer);
+    bool is_found = s3_xml_text(root, name, out, size);
+    s3_xml_free(root);
+    return is_found;
+}
