@@ -7,8 +7,6 @@ $(B)/cairnd: $(B)/obj/server/main.o $(foreach n,server $(NEEDS_server),$(B)/lib/
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(RESERVE_LD) -o $@ $< $(VERSION_OBJ) -Wl,--start-group \
 		$(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a) -Wl,--end-group $(LIBS_SYS)
-# The assembler embeds this file, so the compiler does not report the dependency.
-$(B)/obj/server/http/static_file.o: server/http/openapi.json
 
 all: $(B)/cairnd
 .PHONY: cairnd

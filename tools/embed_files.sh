@@ -1,9 +1,10 @@
 #!/bin/sh
-# embed_files.sh FILE... prints C source for the table in server/http/console_files.h. It serves
+# embed_files.sh DIR FILE... prints C source for the table in server/http/console_files.h. It serves
 # index.html as / and the other files under /console/. Scripts and style sheets are compressed.
+# The source belongs in DIR, where it finds the copies of the files that it embeds.
 set -eu
-packed=$(mktemp)
-trap 'rm -f "$packed"' EXIT
+dir=$1
+shift
 
 echo '#include "server/http/console_files.h"'
 index=0 entries=
@@ -17,10 +18,10 @@ for file in "$@"; do
     *.txt) type=text/plain ;;
     *) echo "embed_files.sh: the content type of $file is unknown" >&2 && exit 1 ;;
     esac
-    if $is_gzipped; then gzip -9n; else cat; fi <"$file" >"$packed"
     index=$((index + 1))
+    if $is_gzipped; then gzip -9n; else cat; fi <"$file" >"$dir/$index.bin"
     echo "static const unsigned char file_${index}[] = {"
-    od -An -v -tu1 "$packed" | sed 's/[0-9][0-9]*/&,/g'
+    echo "#embed \"$index.bin\""
     echo '};'
     entries="$entries    {\"$path\", \"$type; charset=utf-8\", file_$index, sizeof file_$index, $is_gzipped},
 "

@@ -17,7 +17,7 @@ $(CONSOLE)/licenses.txt: $(JAVASCRIPT_LICENSES)
 	@cat $^ >$@
 $(CONSOLE)/files.c: tools/embed_files.sh client/console/index.html client/console/icon.svg \
 		$(CONSOLE)/main.js $(CONSOLE)/licenses.txt
-	@$^ $(CONSOLE)/main.css >$@
+	@$< $(@D) $(filter-out $<,$^) $(CONSOLE)/main.css >$@
 GEN_OBJ_server += $(B)/obj/gen/console/files.o
 
 .PHONY: console-incidents

@@ -8,13 +8,9 @@
 #include "server/http/console_files.h"
 #include "server/http/http_int.h"
 
-__asm__(".pushsection .rodata\n"
-        ".global http_openapi_document\n"
-        "http_openapi_document:\n"
-        ".incbin \"server/http/openapi.json\"\n"
-        ".byte 0\n"
-        ".popsection");
-extern const char http_openapi_document[];
+static const unsigned char openapi_document[] = {
+#embed "openapi.json"
+};
 
 /* Returns an entry whose path is NULL if there is no such file. */
 static struct console_file find_file(const char *path)
@@ -22,8 +18,8 @@ static struct console_file find_file(const char *path)
     if (strcmp(path, "/api/v1/openapi.json") == 0)
         return (struct console_file){.path = path,
                                      .type = "application/json",
-                                     .data = (const unsigned char *)http_openapi_document,
-                                     .size = strlen(http_openapi_document)};
+                                     .data = openapi_document,
+                                     .size = sizeof openapi_document};
     const struct console_file *file = console_files;
     while (file->path && strcmp(file->path, path) != 0)
         file++;
