@@ -53,8 +53,9 @@ for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_maps 
 done
 ends 0 'whole as of' backup create "$BAK"
 VISITORS='host all ann,bob all ldap ldapurl="ldap://127.0.0.1/o=a,c=b" ldapbinddn=cn=r'
-check 'rules for the socket only' '' "$(sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET login_rules = 'local all all trust
-$VISITORS \"ldapbindpasswd=a hush\" # ldapbindpasswd=hush'" 2>&1)"
+SOCKET_RULES="local all all trust
+$VISITORS \"ldapbindpasswd=a hush\" # ldapbindpasswd=hush"
+check 'rules for the socket only' '' "$(sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET login_rules = '$SOCKET_RULES'" 2>&1)"
 sql -h "$(node_store 1)" -p "$PORT" -U cairn -c 'ALTER SYSTEM SET default_transaction_read_only = on' \
     -c 'SET default_transaction_read_only = off' -c "ALTER SYSTEM SET backup_schedule = 'to=$DIR/strict pace=100'"
 has_strict_backup() { "$BUILD/cairnctl" backup ls "$DIR/strict"; }

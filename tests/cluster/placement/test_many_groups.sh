@@ -22,7 +22,7 @@ set_cluster "tablet_size_max = '400kB'"
 eventually has_groups large 5
 eventually status rebalance status
 check 'the ends stay' 2 "$(end_groups large)"
-check 'no tablet is too large' '' "$(sql "$A" -c "SELECT bytes FROM cairn_tablets WHERE relation = 'large'::regclass AND bytes > 500000")"
+check 'no tablet is too large' 0 "$(sql "$A" -c "SELECT count(*) FROM cairn_tablets WHERE relation = 'large'::regclass AND bytes > 500000")"
 check 'the groups are added at once' 1 "$(count_logged 'add groups 5 to')"
 
 WRITERS=2 start_load

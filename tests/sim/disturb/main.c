@@ -212,8 +212,9 @@ static void run_seed(struct run *run, char **paths, int path_count)
         }
 
         bool is_sampled = !script.is_large && (script.seed >> 32) % run->every == 0;
-        if (is_sampled || run->every == 1) {
-            if (!script.step_count || run_script(run, world, &script))
+        /* A file whose statements are all left out proves nothing, and is not counted. */
+        if (script.step_count && (is_sampled || run->every == 1)) {
+            if (run_script(run, world, &script))
                 run->passed++;
             else
                 run->failed++;

@@ -209,9 +209,7 @@ static enum pass_end judge_step(const struct pass *pass, bool is_rewritten)
     pass->outcome->differing_aspects = aspects;
 
     bool has_gap = seen->drawn_hash != expected->drawn_hash;
-    bool skips_used_key = has_gap && expected->drawn_hash && seen->kept_draws &&
-                          strcmp(expected->sqlstate, "23505") == 0 && !*seen->sqlstate;
-    if (skips_used_key)
+    if (has_gap && exception_find(pass->step, "gap"))
         return END_SEQUENCE_GAP;
     if (aspects & 1U << ASPECT_ERROR)
         return is_allowed_error(pass) ? END_ALLOWED_ERROR : END_DIFFERENCE;
