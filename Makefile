@@ -172,15 +172,15 @@ test-fresh:
 # PREVIOUS_BUILD can name a directory that already has the previous release's cairnd and cairnctl.
 PREVIOUS_RELEASE := 865042806104b70b6222070f0b8ffef48487956e
 PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
-OLDER_BUILD ?= build/releases/449c3d884356fb96fb8053a861ddf43568f786c3
-FIRST_BUILD ?= build/releases/e4ac450b189528e111fed1acc9c4e1ca0a8b456f
+# Releases 0.12 and 0.14, whose clusters are stopped for the upgrade.
+OLDER_BUILDS ?= $(addprefix build/releases/,106a1127d9e261417f92bc13b3850ae002f0f6da \
+	449c3d884356fb96fb8053a861ddf43568f786c3)
 .PHONY: upgrade-test previous-release source-flags
 upgrade-test:
-	@deploy/deps.sh build test upgrade-test
+	@deploy/deps.sh build test
 	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 all previous-release \
-		$(OLDER_BUILD)/cairnd $(FIRST_BUILD)/cairnd $(B)/tests/cluster/load $(B)/tests/cluster/lists
-	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' OLDER_BUILD='$(OLDER_BUILD)' FIRST_BUILD='$(FIRST_BUILD)' \
-		tests/run.sh --upgrade $(B)
+		$(OLDER_BUILDS:%=%/cairnd) $(B)/tests/cluster/load $(B)/tests/cluster/lists
+	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' OLDER_BUILDS='$(OLDER_BUILDS)' tests/run.sh --upgrade $(B)
 previous-release: $(PREVIOUS_BUILD)/cairnd
 build/releases/%/cairnd:
 	@echo "  BUILD $@"
@@ -191,7 +191,7 @@ release:
 	@CC='$(CC)' tools/release/build.sh $(B)
 # The test scripts look for their own programs beside the server.
 release-test: release
-	@deploy/deps.sh build test upgrade-test
+	@deploy/deps.sh build test
 	@tools/build.sh WERROR=1 previous-release $(addprefix $(B)/tests/,bench/tpch_gen sql/slt sql/iso sql/wire \
 		cluster/load cluster/lists cluster/hostile cluster/greedy cluster/crash_on.so)
 	@ln -sfn ../tests $(B)/release/tests

@@ -10,7 +10,8 @@ enum {
 #undef VERSION
 #undef GATE
     CLUSTER_VERSION_END,
-    RPC_LEVEL = CLUSTER_VERSION_END - 1, /* The newest version, which this program supports. */
+    RPC_LEVEL = CLUSTER_VERSION_END - 1,    /* The newest version, which this program supports. */
+    CLUSTER_VERSION_OLDEST = RPC_LEVEL - 1, /* The oldest version at which it runs. */
 };
 
 #endif

@@ -46,7 +46,7 @@ struct op_vtable {
     /* AGGREGATE: returns whether it has many groups, can run in a worker, and groups by the first
      * key column of `scan`, whose rows stream into it. */
     bool (*follows_key)(struct op *op, const struct op *scan);
-    /* KEPT: subquery_group_is_ready and subquery_group_run (op/subquery_group.h). */
+    /* KEPT: subquery_group_is_ready and subquery_group_run (op/subquery/subquery_group.h). */
     bool (*may_group)(const struct op *op, const struct group_demand *demand);
     int (*run_group)(struct op *op, const struct group_demand *demand, const struct batch *args,
                      uint32_t from, struct group_answers *out, struct err *err);

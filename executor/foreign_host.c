@@ -8,7 +8,6 @@
 struct type_env foreign_value_env(const struct type_env *session)
 {
     return (struct type_env){.pg_version = session->pg_version,
-                             .has_older_nodes = session->has_older_nodes,
                              .now_us = session->now_us,
                              .names = session->names,
                              .names_ctx = session->names_ctx};

@@ -1,5 +1,5 @@
 /* group_answers.h: the results of a correlated subquery for a batch of outer rows, which its KEPT
- * operator computes in one run (op/subquery_group.h). */
+ * operator computes in one run (op/subquery/subquery_group.h). */
 #ifndef CAIRN_EXECUTOR_GROUP_ANSWERS_H
 #define CAIRN_EXECUTOR_GROUP_ANSWERS_H
 

@@ -22,7 +22,6 @@ static const struct format {
     {offsetof(struct type_env, client_charset), 0, CHARSET_COUNT - 1},
     {offsetof(struct type_env, abbrev_set), 0, ABBREV_SET_COUNT - 1},
     {offsetof(struct type_env, pg_version), 0, PG_VERSION_COUNT - 1},
-    {offsetof(struct type_env, has_older_nodes), 0, 1},
     {offsetof(struct type_env, missing_formats), 0, LOCALE_USE_ALL},
     {offsetof(struct type_env, needs_xml_document), 0, 1},
 };

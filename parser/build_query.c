@@ -145,7 +145,7 @@ static uint32_t find_free_suffix(const struct parse_state *ps)
 }
 
 /* A subquery without an alias gets one that the statement does not use. Stored text therefore
- * always has an alias, and older nodes can read it. */
+ * always has an alias. */
 static struct ast_alias *make_alias(struct parse_state *ps, uint32_t start)
 {
     if (!ps->unnamed.is_known)

@@ -2,6 +2,7 @@
  */
 #include "parser/literal.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 /* ---- scanning ---- */
@@ -87,8 +88,7 @@ static uint32_t read_number(const struct source *source, uint32_t start, struct 
     }
     int64_t value = 0;
     for (uint32_t i = start; i < at; i++)
-        if (__builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, source->text[i] - '0', &value))
+        if (ckd_mul(&value, value, 10) || ckd_add(&value, value, source->text[i] - '0'))
             return at;
     literal->integer = value;
     if (value != (int64_t)INT32_MAX + 1)

@@ -21,9 +21,9 @@
 enum { LITERALS_MAX = 256 };
 
 /* The type that the binder gives to a literal. It is part of the template. */
-enum literal_kind { LITERAL_INT4 = 1, LITERAL_INT8, LITERAL_NUMERIC, LITERAL_STRING };
+enum literal_kind : uint8_t { LITERAL_INT4 = 1, LITERAL_INT8, LITERAL_NUMERIC, LITERAL_STRING };
 
-enum literal_role {
+enum literal_role : uint8_t {
     LITERAL_FIXED,   /* The literal stays in the statement. */
     LITERAL_PARAM,   /* The literal becomes a parameter. */
     LITERAL_NEGATED, /* The literal and the minus sign directly before it become a parameter. */
@@ -31,9 +31,9 @@ enum literal_role {
 
 struct literal {
     uint32_t start, end; /* Byte offsets in the text, including a string's quotes. */
-    uint8_t kind;        /* enum literal_kind */
-    uint8_t role;        /* enum literal_role */
-    int64_t integer;     /* The value of a LITERAL_INT4 or LITERAL_INT8, without its sign. */
+    enum literal_kind kind;
+    enum literal_role role;
+    int64_t integer; /* The value of a LITERAL_INT4 or LITERAL_INT8, without its sign. */
 };
 
 struct literal_list {

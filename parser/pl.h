@@ -48,7 +48,7 @@ struct pl_sql {
 /* The length of the prefix that precedes an expression in pl_sql.text. */
 enum { PL_SELECT_BYTES = sizeof "SELECT " - 1 };
 
-enum pl_type_kind {
+enum pl_type_kind : uint8_t {
     PL_TYPE_GIVEN,  /* Supplied by the caller: for parameters, the result, NEW and OLD. */
     PL_TYPE_NAMED,  /* Given by pl_var.type_name. */
     PL_TYPE_OF_VAR, /* var%TYPE, or var.field%TYPE with the field in pl_var.names. */
@@ -60,7 +60,7 @@ enum pl_type_kind {
 struct pl_var {
     const char *name; /* NULL for an unnamed parameter. */
     uint32_t line;
-    uint8_t type; /* An enum pl_type_kind. */
+    enum pl_type_kind type;
     const struct ast_type_name *type_name;
     const struct ast_list *names;
     const char *collation_schema, *collation; /* The name in COLLATE. Either part may be NULL. */
@@ -92,7 +92,7 @@ struct pl_target {
 };
 
 /* The items that RAISE ... USING can set and GET DIAGNOSTICS can read. */
-enum pl_fact {
+enum pl_fact : uint8_t {
     PL_FACT_NONE,
     PL_FACT_SQLSTATE,
     PL_FACT_MESSAGE,
@@ -111,7 +111,7 @@ enum pl_fact {
 
 struct pl_item {
     struct pl_item *next;
-    uint8_t fact; /* An enum pl_fact. */
+    enum pl_fact fact;
     /* The name of an option, or the SQLSTATE of a handler's condition (NULL for OTHERS). */
     const char *word;
     const struct pl_sql *value;
@@ -133,7 +133,7 @@ struct pl_query {
     struct pl_item *params; /* The USING parameters of a dynamic query. */
 };
 
-enum pl_kind {
+enum pl_kind : uint8_t {
     /* Declares n_vars variables starting at `var`, and runs `body`. `arms` are its exception
      * handlers, and `var2` is the SQLSTATE variable, followed by SQLERRM. */
     PL_BLOCK,
@@ -173,7 +173,7 @@ enum pl_kind {
 
 struct pl_stmt {
     struct pl_stmt *next;
-    uint8_t kind;      /* An enum pl_kind. */
+    enum pl_kind kind;
     uint8_t direction; /* An enum ast_fetch_dir. */
     bool strict, reverse, stacked, scroll, chain;
     bool may_end_early; /* An EXIT, CONTINUE or RETURN in its body leaves this loop or block. */
@@ -209,7 +209,7 @@ enum pl_trigger_var {
 };
 
 /* How to resolve a name that is both a column and a variable (#variable_conflict). */
-enum pl_conflict {
+enum pl_conflict : uint8_t {
     PL_CONFLICT_UNSPECIFIED,
     PL_CONFLICT_ERROR,
     PL_CONFLICT_VARIABLE,
@@ -231,7 +231,7 @@ struct pl_routine {
     struct pl_var *vars;
     uint32_t n_params, found_var, result_var, first_trigger_var;
     uint32_t n_sql;
-    uint8_t conflict; /* An enum pl_conflict. */
+    enum pl_conflict conflict;
     bool says_strict_params, print_strict_params;
     struct ast_list *shadowing; /* The declared names that shadow a variable of an outer scope. */
     /* True if the body contains COMMIT or ROLLBACK, or a CALL or DO that could commit. */

@@ -6,7 +6,7 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
-#include "planner/bind/bind_rule.h"
+#include "planner/bind/stored/bind_rule.h"
 #include "planner/bind/write_view.h"
 #include "planner/opt/node/opt.h"
 

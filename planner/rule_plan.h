@@ -1,4 +1,4 @@
-/* rule_plan.h: plans a statement to which rewrite rules apply (see bind/bind_rule.h).
+/* rule_plan.h: plans a statement to which rewrite rules apply (see bind/stored/bind_rule.h).
  *
  * Rules expand one statement into any number of statements. These run in sequence, and each sees
  * what the earlier ones wrote. An original INSERT runs before the actions of its rules, and an

@@ -522,7 +522,6 @@ void raft_step(struct raft *r, const struct raft_event *event, struct raft_effec
     r->patience_us = event->patience_us;
     r->round_trip_us = event->round_trip_us;
     r->link_alive_us = event->link_alive_us;
-    r->is_paced = event->is_paced;
     if (event->log_alive_us > r->log_alive_us)
         r->log_alive_us = event->log_alive_us;
     if (event->term_min > r->hs.term)

@@ -151,7 +151,6 @@ enum raft_event_kind {
 struct raft_event {
     uint8_t kind; /* enum raft_event_kind */
     bool ok;
-    bool is_paced; /* The leader follows raft_flow.h, which all members must support. */
     uint64_t now_us;
     uint64_t read_limit;   /* HLC + max_clock_offset, sent with heartbeats; 0 = as before */
     uint64_t last_read;    /* HLC: no read served here lies above; 0 = successors are not told */

@@ -17,7 +17,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
 
 uint64_t raft_flow_window_bytes(const struct raft *r, const struct raft_progress *pr)
 {
-    if (!r->is_paced || pr->id == r->config.replica_id)
+    if (pr->id == r->config.replica_id)
         return UINT64_MAX;
     return larger(pr->window_bytes, (r->config.inflight_bytes_max / WINDOW_RANGE) + 1);
 }
@@ -68,8 +68,7 @@ void raft_flow_receive(struct raft *r, struct raft_progress *pr, raft_index inde
         if (append->last > larger(index, pr->match))
             return;
         pr->transit_bytes -= append->bytes;
-        if (r->is_paced)
-            adapt_window(r, pr, append);
+        adapt_window(r, pr, append);
     }
 }
 
@@ -93,7 +92,7 @@ void raft_flow_note_idle(const struct raft *r, struct raft_progress *pr)
 bool raft_flow_is_stuck(const struct raft *r)
 {
     uint64_t values[RAFT_MEMBERS_MAX];
-    if (!r->is_paced || r->hs.commit == r->log.last)
+    if (r->hs.commit == r->log.last)
         return false;
     for (int i = 0; i < r->conf.count; i++)
         values[i] = awaits_link(r, &r->progress[i]) ? r->progress[i].advanced_us : r->now_us;
@@ -106,5 +105,5 @@ bool raft_flow_is_stuck(const struct raft *r)
 bool raft_flow_needs_renewal(const struct raft *r, const struct raft_progress *pr)
 {
     uint64_t since_us = larger(pr->echoed_us, larger(r->woken_us, r->elected_us));
-    return r->is_paced && r->now_us > since_us + (ms_to_us(r->config.heartbeat_ms) * 3 / 2);
+    return r->now_us > since_us + (ms_to_us(r->config.heartbeat_ms) * 3 / 2);
 }

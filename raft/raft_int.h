@@ -127,7 +127,6 @@ struct raft {
     uint64_t woken_us;        /* When quiescence last ended. */
     uint64_t patience_us;     /* This and the next three members are from the last event. */
     uint64_t round_trip_us, link_alive_us;
-    bool is_paced;
     uint64_t silent_until_us; /* no vote or campaign before: support given in an earlier boot */
     int8_t votes[RAFT_MEMBERS_MAX];
     bool own_vote_counted;

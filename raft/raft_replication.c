@@ -273,7 +273,7 @@ void raft_heartbeat_all(struct raft *r, struct raft_effects *out, uint8_t flags)
         if (!flags && raft_flow_needs_renewal(r, pr))
             send_append(r, out, pr, 0, NULL, 0, RAFT_FLAG_RENEWAL);
         /* The probe's entries may still be in transit, and an empty append probes as well. */
-        if (!r->is_paced || pr->next <= r->log.start)
+        if (pr->next <= r->log.start)
             pr->probe_sent = false;
         if (pr->state == PEER_PROBE && pr->next <= r->log.last && can_send(r, pr)) {
             raft_replicate(r, out, pr); /* repeats the probe; as good as a heartbeat */
@@ -483,8 +483,7 @@ void raft_on_append(struct raft *r, struct raft_effects *out, const struct raft_
     if ((msg->flags & RAFT_FLAG_QUIESCE) && r->hs.commit == r->log.last &&
         r->match_leader == r->log.last && r->hs.quarantine == RAFT_HEALTHY)
         r->quiescent = true;
-    if (!r->entries_dirty ||
-        (r->is_paced && msg->entries_count && msg->entries[0]->size_bytes >= RECEIPT_BYTES))
+    if (!r->entries_dirty || (msg->entries_count && msg->entries[0]->size_bytes >= RECEIPT_BYTES))
         raft_acknowledge(r, out, msg->flags & RAFT_FLAG_RENEWAL);
     else if (has_bug(r, RAFT_BUG_ACK_BEFORE_SYNC))
         raft_acknowledge(r, out, 0);

@@ -362,7 +362,7 @@ struct kv_lock_request {
     const struct kv_read *read;
     uint8_t mode; /* enum kv_lock_mode */
     uint8_t wait;
-    /* the key alone; every node has to know that (kv_table_locks_check_version) */
+    /* the key alone */
     bool without_row;
     /* A row that was deleted or moved is GONE or MOVED even if its key is back. Above KEY SHARE,
      * each key must have had a row at `read` or later. */

@@ -1,6 +1,6 @@
 /* kv_advisory.h: the storage side of advisory locks, beyond kv_lock and kv_session_lock_persist.
  *
- * An advisory lock is a lock on a key without a row in a catalog table. From REGION_LEVEL on, the
+ * An advisory lock is a lock on a key without a row in a catalog table. The
  * table's schema may name any group, although only the system group has its tablet.
  */
 #ifndef CAIRN_STORAGE_KV_ADVISORY_H
@@ -9,7 +9,7 @@
 #include "storage/kv.h"
 
 /* Makes the new transaction of a session lock ignore the locks of this node's transaction `family`,
- * and of all others that have joined it. It needs LOCK_FAMILY_LEVEL unless `family` is 0. */
+ * and of all others that have joined it. `family` may be 0. */
 void kv_advisory_join_family(struct kv_txn *txn, uint64_t family);
 
 /* Returns whether kv_advisory_try_session_lock is possible in the group, and saves a round trip. */

@@ -7,8 +7,6 @@
  * The cluster version is stored durably in the identity file of every store. A new cluster starts
  * at the version of the release that created it. Upgrading the nodes does not change the cluster
  * version, so each node can still be downgraded. Finalizing the upgrade raises it (versioning.md).
- * Releases up to version 5 do not store a cluster version. Their formats are used unless some node
- * is known to run an older release.
  */
 #ifndef CAIRN_STORAGE_KV_CLUSTER_VERSION_H
 #define CAIRN_STORAGE_KV_CLUSTER_VERSION_H

@@ -47,7 +47,7 @@ struct kv_counter_request {
     struct kv_counter_state row; /* What the caller has read from the locked row. */
 };
 
-enum kv_counter_outcome {
+enum kv_counter_outcome : uint8_t {
     KV_COUNTER_NONE,       /* The leader has no counter, or no values in it. */
     KV_COUNTER_SERVED,     /* The answer is valid as it is. */
     KV_COUNTER_MUST_WRITE, /* The range is valid once the state has been committed to the row. */
@@ -56,7 +56,7 @@ enum kv_counter_outcome {
 };
 
 struct kv_counter_answer {
-    uint8_t outcome; /* An enum kv_counter_outcome. */
+    enum kv_counter_outcome outcome;
     struct kv_counter_range range;
     struct kv_counter_state state;
 };
@@ -65,8 +65,6 @@ struct kv_counter_answer {
 struct kv_counter_range kv_counter_advance(const struct kv_counter_options *options,
                                            struct kv_counter_state *state, uint64_t wanted);
 
-/* Returns whether the cluster version allows the requests below. */
-bool kv_counters_are_supported(struct kv *kv);
 /* Returns whether the counters are on the task's own core, so that a request is a function call. */
 bool kv_counters_are_local(struct task *task, struct kv *kv);
 

@@ -22,7 +22,7 @@
 
 #include "storage/kv_counter.h"
 
-enum kv_delegate_kind {
+enum kv_delegate_kind : uint8_t {
     KV_DELEGATE_TAKE = 1, /* Takes `count` values, or fewer at the sequence's limit. */
     KV_DELEGATE_CLAIM,    /* The answer's range.count says how many values to borrow. */
     KV_DELEGATE_FILL,     /* Adds the `count` values that follow `base`, and ends the ticket. */
@@ -32,7 +32,7 @@ enum kv_delegate_kind {
 };
 
 struct kv_delegate_request {
-    uint8_t kind; /* An enum kv_delegate_kind. */
+    enum kv_delegate_kind kind;
     uint32_t sequence;
     /* TAKE: identifies the reason for choosing this delegate. Values that were borrowed for another
      * reason may be outdated, and are not used before the next FILL. */
@@ -44,21 +44,21 @@ struct kv_delegate_request {
     bool continues; /* CLAIM: this group is still recorded as the delegate. */
 };
 
-enum kv_delegate_outcome {
+enum kv_delegate_outcome : uint8_t {
     KV_DELEGATE_NONE, /* There are no values, or the ticket or the sequence is unknown. */
     KV_DELEGATE_DONE, /* After a FILL, this means that the delegate has values. */
     KV_DELEGATE_WAIT, /* Another caller is borrowing values. Repeat the request. */
 };
 
 struct kv_delegate_answer {
-    uint8_t outcome; /* An enum kv_delegate_outcome. */
+    enum kv_delegate_outcome outcome;
     uint64_t ticket; /* TAKE: unless it is 0, the caller must borrow values or abandon it. */
     struct kv_counter_range range;
     /* PEEK, RECALL: the last value that was handed out, and the last one that was borrowed. */
     struct kv_counter_state state, ceiling;
 };
 
-/* Sends a request to the leader of `group`. It needs REGION_LEVEL. A deadline of 0 means none. */
+/* Sends a request to the leader of `group`. A deadline of 0 means none. */
 int kv_delegate_send(struct task *task, struct kv *kv, uint32_t group,
                      const struct kv_delegate_request *request, uint64_t deadline_ns,
                      struct kv_delegate_answer *answer, struct err *err) MUST_CHECK;

@@ -60,8 +60,8 @@ struct kv_backfill {
 };
 
 /* Commits the entries that no writer has made obsolete, without row locks (index-builds.md). It
- * waits for locked keys, survives changes of leader, and may be repeated. It needs
- * KV_LEVEL_LIVE_DATA. The result for each entry is one of these:
+ * waits for locked keys, survives changes of leader, and may be repeated. The result for each entry
+ * is one of these:
  *
  *     KV_ROW_OK       The entry's row needs nothing more.
  *     KV_ROW_EXISTS   Another row had the same unique key at the snapshot.

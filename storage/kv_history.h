@@ -27,8 +27,7 @@ int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schem
                     uint16_t shard, const struct history_range *range, struct buf *page,
                     struct err *err) MUST_CHECK;
 /* Acts as kv_history_read, but does not wait for a transaction whose outcome depends on one of the
- * groups in `unavailable` (a u32 each). The page then has the flag HISTORY_IN_DOUBT. A list that is
- * not empty needs KV_LEVEL_SCALE_OUT. */
+ * groups in `unavailable` (a u32 each). The page then has the flag HISTORY_IN_DOUBT. */
 int kv_history_read_without(struct task *task, struct kv_txn *txn, const struct buf *unavailable,
                             const struct kv_schema *schema, uint16_t shard,
                             const struct history_range *range, struct buf *page,

@@ -28,7 +28,7 @@
  *    read in full, which needs no mark.
  *
  * A hold expires when its step has not changed for backup_hold_s. Its marks remain, and keep no
- * data. Holds need BACKUP_HOLD_LEVEL.
+ * data.
  */
 #ifndef CAIRN_STORAGE_KV_HOLD_H
 #define CAIRN_STORAGE_KV_HOLD_H
@@ -42,7 +42,7 @@ int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hol
                 const struct buf *unavailable, bool *is_intact, struct err *err) MUST_CHECK;
 /* Acts as kv_history_read, with rules 2 and 4. Where it can, it answers a request for a comparison
  * with a page that has the flag HISTORY_CHANGES_ONLY. Unless `mark` is 0, it takes the place of
- * range->known in rule 4, which needs BACKUP_INDEX_LEVEL. */
+ * range->known in rule 4. */
 int kv_hold_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                  uint16_t shard, const struct history_range *range, hlc_time mark, struct buf *page,
                  struct err *err) MUST_CHECK;

@@ -2,7 +2,7 @@
  *
  * A transaction appends records, which storage does not interpret. Together they are its change
  * set, which becomes durable with its commit. A reader on any node gets the change sets of all Raft
- * groups in commit order. All functions need JOURNAL_LEVEL.
+ * groups in commit order.
  */
 #ifndef CAIRN_STORAGE_KV_JOURNAL_H
 #define CAIRN_STORAGE_KV_JOURNAL_H
@@ -78,7 +78,7 @@ int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *
                     struct err *err) MUST_CHECK;
 
 /* Ensures that readers need a group that is added from now on only once a transaction has chosen it
- * for a change set (J13). It does nothing below JOURNAL_GROUPS_LEVEL. */
+ * for a change set (J13). */
 int kv_journal_exempt_new_groups(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
 
 /* Frees the readers of each scope from the groups that have no table of it any more (J15). Call it

@@ -71,7 +71,7 @@ struct kv_followed_row {
 };
 
 /* Replaces the key with the one that other transactions had given the row by `until` (L13). It
- * locks nothing. Before FOLLOW_KEY_LEVEL, the result is always KV_ROW_OK. */
+ * locks nothing. */
 MUST_CHECK int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
                              struct arena *arena, struct err *err);
 /* Continues from `until` to this node's clock, which is above every commit that a lock has met. */

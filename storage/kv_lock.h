@@ -21,7 +21,7 @@ struct kv_txn_id;
 struct kv_schema;
 
 /* The table lock modes, numbered as in PostgreSQL. */
-enum kv_table_lock {
+enum kv_table_lock : uint8_t {
     KV_ACCESS_SHARE = 1,
     KV_ROW_SHARE,
     KV_ROW_EXCLUSIVE,
@@ -38,9 +38,6 @@ static inline bool kv_table_locks_conflict(uint8_t a, uint8_t b)
     return conflicts[a] >> b & 1;
 }
 
-/* Returns 0 unless some node is known to run a release without replicated table locks. In that case
- * it fails with object_not_in_prerequisite_state (55000) and names the node to upgrade. */
-int kv_table_locks_check_version(struct kv *kv, struct err *err) MUST_CHECK;
 /* Locks the table that `schema` belongs to, including its indexes, in each of the table's Raft
  * groups. Once the lock is held, conflicting requests of other transactions are blocked until `txn`
  * ends.
@@ -111,7 +108,7 @@ bool kv_client_waits(const struct kv_client *client);
  * example "AccessExclusiveLock on relation 16384 of database 5", and may be NULL. The function must
  * be called on the transaction's core. No message is sent until kv_txn_victim is called.
  */
-enum kv_wait_kind {
+enum kv_wait_kind : uint8_t {
     KV_WAIT_FOR_HOLDERS, /* The blocking transactions are expected to end. */
     /* The blockers do not hold the lock. They are only ahead in its wait queue. */
     KV_WAIT_IN_QUEUE,
@@ -139,9 +136,8 @@ bool kv_txn_may_jump_queue(struct kv_txn *txn);
 struct kv_read;
 struct kv_write;
 
-/* Returns whether kv_write_unchanged may be used for the rows of `read`. It may not if some leader
- * might lack support for it (cluster version 8), or if `read` is not the transaction's own read
- * snapshot. */
+/* Returns whether kv_write_unchanged may be used for the rows of `read`. It may not if `read` is
+ * not the transaction's own read snapshot. */
 bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read);
 /* Acts as kv_write with KV_PUT or KV_DELETE, for rows that were read at write->read_ts. Each
  * element of `results` becomes KV_ROW_OK, or KV_ROW_CHANGED if the row has changed and was

@@ -7,12 +7,12 @@
 
 /* The numbers of both enums are sent, and those of the second are also stored. */
 enum kv_prepared_state { KV_PREPARED_ABSENT, KV_PREPARED_WAITING, KV_PREPARED_FINISHING };
-enum kv_prepared_op { KV_PREPARED_LOCK, KV_PREPARED_PUT, KV_PREPARED_DELETE };
+enum kv_prepared_op : uint8_t { KV_PREPARED_LOCK, KV_PREPARED_PUT, KV_PREPARED_DELETE };
 
 /* A locked key of a physical table. */
 struct kv_prepared_item {
     uint8_t mode; /* An enum kv_lock_mode. */
-    uint8_t op;   /* An enum kv_prepared_op. */
+    enum kv_prepared_op op;
     /* The data of a PUT is the row. That of a DELETE is the row's new key, or empty. */
     struct bytes_view key, data;
 };

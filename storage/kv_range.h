@@ -54,7 +54,7 @@ uint32_t kv_range_add_members(struct kv *kv, const struct kv_schema *schema, uin
 int kv_range_refresh(struct task *task, struct kv *kv, const struct kv_schema *schema,
                      struct err *err) MUST_CHECK;
 
-/* The next functions need KV_RANGE_LEVEL. Their ranges are disjoint and name the same group. They
+/* The ranges of the next functions are disjoint and name the same group. They
  * leave out the ranges that this group does not own or cannot change now, and count the others.
  * They may have taken effect even after an error. A long list takes effect in several steps
  * (ranges.md, N17). */

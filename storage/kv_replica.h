@@ -15,7 +15,7 @@ enum kv_replica_state {
     /* The replica's rows differ from those of the replica with the most common checksum. */
     KV_REPLICA_DIFFERS,
     KV_REPLICA_CORRUPT,   /* The replica's files cannot be read. */
-    KV_REPLICA_UNCHECKED, /* The replica is down, lags behind, or runs an older release. */
+    KV_REPLICA_UNCHECKED, /* The replica is down or lags behind. */
 };
 
 struct kv_replica {
@@ -61,7 +61,7 @@ enum kv_maintenance {
     KV_MAINTAIN_REWRITE, /* Rewrites all files. */
 };
 /* Does `work` on every replica of a table or index, for a command that started at `began`. Readers
- * and writers continue. Replicas that are unreachable or run an older release are left out, because
+ * and writers continue. Replicas that are unreachable are left out, because
  * every replica also does this work by itself in time. Fails if it is canceled, or with disk_full
  * (53100) after the other replicas have finished. */
 int kv_replicas_maintain(struct task *task, struct kv *kv, const struct kv_schema *schema,

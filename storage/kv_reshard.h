@@ -1,23 +1,19 @@
 /* kv_reshard.h: assigns the tablets of a physical table to Raft groups, and copies its rows to new
  * tablets while the table stays readable and writable (resharding.md).
  *
- * One transaction copies the rows in rounds, into a physical table that it has created. The first
- * round copies the rows as of its timestamp. Each later round copies what was committed since the
- * previous round. A round takes no locks and ignores table locks. To complete the copy, the caller
- * locks the table, runs one more round, and calls kv_copy_finish.
+  * A job copies the rows in rounds, into staged tablets (kv_stage.h). The first round copies the
+  * rows as of its timestamp. Each later round copies what was committed since the previous round. A
+  * round takes no locks and ignores table locks. To complete the copy, the caller locks the table,
+  * runs one more round, and calls kv_copy_adopt.
  *
- * From KV_LEVEL_SCALE_OUT on, the copy keeps the row versions that snapshots may need, with their
- * commit timestamps. It has no state in the memory of any leader before kv_copy_finish, so it
- * survives changes of leader. Below that level, it copies only the newest versions.
+ * The copy keeps the row versions that snapshots may need, with their commit timestamps. It has no
+ * state in the memory of any leader, so it survives changes of leader.
  *
- * Invariants:
- * 1. After a round at timestamp ts, `to` has exactly the rows that `from` had at ts.
- * 2. A rollback to a savepoint that precedes a round must also undo the creation of `to`.
+ * Invariant: after a round at timestamp ts, `to` has exactly the rows that `from` had at ts.
  */
 #ifndef CAIRN_STORAGE_KV_RESHARD_H
 #define CAIRN_STORAGE_KV_RESHARD_H
 
-#include "base/cluster_version.h"
 #include "storage/kv_stage.h"
 
 /* The data groups of all tablespaces are kv_data_group_count() consecutive Raft groups, starting
@@ -43,10 +39,6 @@ void kv_assign_shard_groups(struct kv *kv, struct kv_schema *schema, struct kv_g
 struct kv_copy {
     /* The source and the target. They have the same columns and key. */
     const struct kv_schema *from, *to;
-    /* An optional callback that runs after each page of rows is copied. It may sleep to throttle
-     * the copy, or return an error to end the current copy round. */
-    int (*pace)(struct task *task, void *arg, struct err *err);
-    void *arg;
     /* The timestamp up to which rows have been copied, or 0 before the first copy round. */
     hlc_time known;
     /* The oldest snapshot for which the target has all versions, and what the target is to older
@@ -55,26 +47,11 @@ struct kv_copy {
     uint8_t made;
 };
 
-/* Acts as kv_storage_create for the target of a copy. A table comes before its indexes. */
-int kv_copy_create_target(struct task *task, struct kv_txn *txn, struct kv_schema *schema,
-                          struct arena *arena, struct err *err) MUST_CHECK;
 /* Returns whether `txn` has created the table as a copy that keeps row versions. */
 bool kv_copy_has_versions(const struct kv_txn *txn, storage_id storage);
 /* Returns false if `txn` may have written to the table of `from`. A copy would miss those
  * uncommitted writes. */
 bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from);
-/* Runs one round of the copy. `ts` must be the timestamp of a snapshot that `txn` acquired for
- * `from`.
- *
- * Fails with snapshot_too_old (72000) if the versions since the last round were garbage collected,
- * with object_not_in_prerequisite_state (55000) if `from` has no tablets, and with
- * serialization_failure (40001) if the target was lost.
- */
-int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
-                  struct err *err) MUST_CHECK;
-/* Follows the last round. The commit of `txn` then creates the target. */
-int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
-                   struct err *err) MUST_CHECK;
 
 /* The share of one key range of the source in a round of a copy into staged tablets. */
 struct kv_copy_part {
@@ -84,7 +61,7 @@ struct kv_copy_part {
     struct buf after; /* The last key that has been copied, or empty. */
     bool is_done;
     uint64_t key_count; /* It rises with each key that is read. */
-    /* The callback runs after each page, in place of the copy's. It may change the two flags. */
+    /* The callback runs after each page. It may change the two flags. */
     int (*pace)(struct task *task, struct kv_copy_part *part, struct err *err);
     bool should_stop;
     bool is_urgent;      /* Writers wait for the copy, so it ignores write pressure. */
@@ -92,11 +69,13 @@ struct kv_copy_part {
 };
 
 /* Copies the versions in (copy->known, part->ts] until the span ends or should_stop is set. All
- * keys up to part->after are then durable. Fibers of one core may share `txn` and `copy`. It fails
- * as kv_copy_round does. */
+  * keys up to part->after are then durable. Fibers of one core may share `txn` and `copy`.
+ *
+ * Fails with snapshot_too_old (72000) if the versions since the last round were garbage collected,
+ * and with object_not_in_prerequisite_state (55000) if `from` has no tablets. */
 int kv_copy_run_part(struct task *task, struct kv_txn *txn, struct kv_copy *copy,
                      struct kv_copy_part *part, struct err *err) MUST_CHECK;
-/* Acts as kv_copy_finish and kv_stage_adopt for `count` copies into staged tablets. */
+/* Follows the last round, and acts as kv_stage_adopt for the targets of `count` copies. */
 int kv_copy_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
                   const struct kv_copy *copies, uint32_t count, struct err *err) MUST_CHECK;
 
@@ -105,9 +84,5 @@ int kv_copy_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn
  * use `to` fail with serialization_failure (40001). `from` must be locked against writers. */
 int kv_note_rewrite(struct task *task, struct kv_txn *txn, const struct kv_schema *from,
                     const struct kv_schema *to, struct err *err) MUST_CHECK;
-/* Sets *is_lost if `txn` has only row locks in the system group, and they were lost in a change of
- * leader. The transaction then forgets them, and the caller must acquire all of them again. */
-int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lost,
-                              struct err *err) MUST_CHECK;
 
 #endif

@@ -9,7 +9,7 @@
 #include "storage/kv_row.h"
 
 enum { SCHEMA_FORMAT = 1, COLUMN_NULL = 1, COLUMN_DEC = 2, PART_DESC = 1, PART_NULLS_FIRST = 2 };
-/* The hash method is stored above n_hash_parts, where older releases reject it as malformed. */
+/* The hash method is stored above n_hash_parts. */
 enum { HASH_METHOD_SHIFT = 14, HASH_SORTED_TEXT = 1 << 13 };
 
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i)

@@ -1,5 +1,5 @@
 /* kv_stage.h: staged tablets, which belong to a job and not to a transaction (resharding.md, T12 to
- * T16). All functions need KV_LEVEL_LIVE_DATA.
+ * T16).
  *
  *     kv_stage_create ──> writes ──> kv_stage_adopt, commit ──> kv_stage_close
  *

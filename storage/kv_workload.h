@@ -10,7 +10,7 @@
  *     sample := u8 n | access x n
  *     access := u64 table | u16 group | u16 bucket | u16 requests | u8 flags
  *
- * The format is little-endian and belongs to WORKLOAD_LEVEL. The CPU times count from the start of
+ * The format is little-endian. The CPU times count from the start of
  * the node, and exclude idle polling. The rest covers the time since the previous report. Only the
  * cores that run sessions and groups are listed.
  */

@@ -10,7 +10,7 @@
 #include "storage/kv.h"
 
 /* Describes how a write can interact with other transactions. */
-enum kv_write_kind {
+enum kv_write_kind : uint8_t {
     /* Another transaction may hold the same key, as in an INSERT. */
     KV_WRITE_CONTENDED,
     /* The keys belong to rows that the transaction has locked, but other transactions must notice
@@ -24,7 +24,7 @@ enum kv_write_kind {
 
 struct kv_listed_write {
     struct kv_write write; /* At least one row, with wait = KV_WAIT and no read_ts. */
-    uint8_t kind;          /* An enum kv_write_kind. */
+    enum kv_write_kind kind;
     /* One enum kv_row_result for each row. KV_ROW_SKIPPED means that the row was not written. */
     uint8_t *results;
 };

@@ -26,7 +26,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
 PROTOCOLS := reclaim cutover subscription txid journal enlist ledger position release shared archive feed retention clock follower shard_lease sync floor restore parts txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park permit keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
-PROTOCOLS += relay closed_port piggyback reference leased_key leased_scan short_scan
+PROTOCOLS += relay closed_port reference leased_key leased_scan short_scan
 PROTOCOLS += switchover promotion refill prepared
 PROTOCOLS += tablespace foreign lock_record replay_lsn
 PROTOCOLS += standby cron gap range trim spread remnant
@@ -87,6 +87,7 @@ $(B)/tests/tidy/tidy: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/tidy/*
 .PHONY: tidy tidy-test
 tidy: $(B)/tests/tidy/tidy
 	@$< .
+	@tests/tidy/size.sh
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
 # These tests intercept the calls of some functions.
@@ -113,7 +114,7 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 # Simulates the transaction layer under faults, with mock Raft groups and tablets:
 #   build/tests/sim/kv_sim --seeds 1..500, or --bugs
 OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_journal work_keys work_lazy skew two_phase)
-OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/sst/sst_compress.c storage/tablet/place.c \
+OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c storage/txn/*/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/sst/sst_compress.c storage/tablet/place.c \
 	storage/lsm/lsm_spans.c storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/kv_*.c)): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/sim/kv_sim: $(OBJ_kv_sim) $(B)/lib/libbase.a
@@ -130,12 +131,6 @@ $(B)/lib/libsim.a: $(OBJ_sim)
 	@rm -f $@
 	@ar rcs $@ $(OBJ_sim)
 $(B)/tests/unit/sim/%: $(B)/obj/tests/unit/sim/%.o $(B)/lib/libsim.a $(B)/lib/libbase.a
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libbase.a -Wl,--end-group \
-		-lcmocka $(LIBS_SYS)
-$(B)/tests/unit/base/test_rpc_piggyback: $(B)/obj/tests/unit/base/test_rpc_piggyback.o \
-		$(B)/lib/libsim.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libbase.a -Wl,--end-group \

@@ -131,6 +131,7 @@ list_features() {
     background tidy/symbols tests/tidy/symbols.sh "$B"
     background console/check tests/console/check.sh
     background tidy/words tests/tidy/words.sh
+    background tidy/size tests/tidy/size.sh
     background tidy/tables tools/source_tables.pl --check
     background tidy/workflows tests/tidy/workflows.sh
     background tidy/build tests/tidy/build_test.sh
@@ -367,6 +368,7 @@ list_lint() {
     suite 'static analysis (changed files)'
     background tidy/tree "$B/tests/tidy/tidy" .
     background tidy/words tests/tidy/words.sh
+    background tidy/size tests/tidy/size.sh
     background tidy/lint:changed tests/tidy/lint.sh "$B" --changed
     background tidy/analyser:changed tests/tidy/analyse.sh "$B" --changed
 
@@ -432,10 +434,13 @@ list_upgrade() {
         tests/cluster/upgrade/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
     alone cluster/upgrade/upgrade_access.sh tests/cluster/upgrade/upgrade_access.sh "$B" "$PREVIOUS_BUILD"
 
-    suite 'upgrade from older releases'
-    alone cluster/upgrade/upgrade.sh:older tests/cluster/upgrade/upgrade.sh "$B" "${OLDER_BUILD:?}"
-    alone cluster/upgrade/upgrade_grids.sh tests/cluster/upgrade/upgrade_grids.sh "$B" "$OLDER_BUILD"
-    alone cluster/upgrade/upgrade_first.sh tests/cluster/upgrade/upgrade_first.sh "$B" "${FIRST_BUILD:?}"
+    suite 'upgrade of killed clusters'
+    for old in ${OLDER_BUILDS:?} "$PREVIOUS_BUILD"; do
+        for nodes in 3 6; do
+            alone "cluster/upgrade/upgrade_stopped.sh:$(printf %.8s "${old##*/}"):$nodes" \
+                env NODES="$nodes" tests/cluster/upgrade/upgrade_stopped.sh "$B" "$old"
+        done
+    done
 }
 
 # ---- make release-test ----

@@ -36,7 +36,7 @@ endif
 COLD_SOURCES := $(addprefix client/,backup/ cairnctl/ cairnsql/ editor/ migrate/ s3/ workbook/) \
 	parser/ast_print planner/canonical/ $(addprefix planner/catalog/,deparse/ publication/ system/) \
 	storage/placement/ $(addprefix server/,backup/ builtin/ catalog/icu/ check/ command/ config/ http/ \
-		job/ maintenance/ monitor/history/ monitor/view node/ schema/ security/ status/ subscription/)
+		job/ maintenance/ monitor/history/ monitor/view node/ schema/ security/ status/ subscription/ upgrade/)
 # This code runs once for a statement or a request, or mostly calls a library. OPT would save only
 # about 2% of pgbench's CPU time, so it is compiled with WARM_OPT.
 WARM_SOURCES := base/config/ base/os/ client/ planner/ raft/ server/ storage/tablet/ storage/txn/ \

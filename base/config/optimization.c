@@ -17,13 +17,6 @@ static const struct optimization_info table[OPTIMIZATION_COUNT] = {
 #undef OPTIMIZATION_DEF
 };
 
-static const char *const retired_names[] = {
-#define OPTIMIZATION_DEF(name, kind, normal, minimum, doc)
-#define RETIRED(name) #name,
-#include "base/config/optimization.def"
-#undef OPTIMIZATION_DEF
-};
-
 int64_t optimization_values[OPTIMIZATION_COUNT] = {
 #define OPTIMIZATION_DEF(name, kind, normal, minimum, doc) normal,
 #include "base/config/optimization.def"
@@ -123,7 +116,7 @@ static int apply_value(const struct optimization_info *info, const char *text, s
 }
 
 /* Gives each entry a pseudorandom mode. The mode depends only on the seed and the entry's name, so
- * a seed keeps its meaning when other entries are added or retired. */
+ * a seed keeps its meaning when other entries are added or removed. */
 static void draw_modes(const char *seed, size_t len, int64_t *values)
 {
     for (int i = 0; i < OPTIMIZATION_COUNT; i++) {
@@ -172,9 +165,6 @@ static int apply_item(const char *text, size_t len, int64_t *values, uint64_t *n
     for (int i = 0; equals && i < OPTIMIZATION_COUNT; i++)
         if (is_word(text, name_len, table[i].name))
             return apply_value(&table[i], equals + 1, len - name_len - 1, &values[i], err);
-    for (size_t i = 0; equals && i < sizeof retired_names / sizeof *retired_names; i++)
-        if (is_word(text, name_len, retired_names[i]))
-            return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid item \"%.*s\" in debug_optimizations",
             (int)len, text);
     return err_hint(err, "An item is normal, eager, off, retry, seed=N, scale=N, or NAME=VALUE "

@@ -10,22 +10,20 @@
  *
  *     HELLO    u8 has key (absent: 0)              -> cluster (sized text), u32 level (rpc.h),
  *                                                     u64 ts of the node's start
- *     OPEN     u64 floor (0: ts), u64 ts (0: now)  -> u64 ts, u64 from, table x n
+  *     OPEN_HELD   u64 floor (0: ts), u64 ts (0: now), u8 tolerant, and if it is 1, u8 partial
+ *                                                  -> u64 ts, u64 from; if tolerant, unavailable
+ *                                                     groups (sized; u32 each) and their tables
+ *                                                     (sized; table x n); u32 ms between
+ *                                                     checkpoints, u32 ms between rounds, u8 lanes,
+ *                                                     drop x n (sized), (u64 rows, u64 bytes) x n
+ *                                                     (sized), table x n
  *     READ     u64 storage, u16 shard, range       -> page
- *     OPEN_AVAILABLE   as OPEN, u8 partial         -> u64 ts, u64 from, unavailable groups (sized;
- *                                                     u32 each), their tables (sized; table x n),
- *                                                     table x n
- *     OPEN_HELD   as OPEN, u8 tolerant, and if it is 1, u8 partial
- *                                                  -> as OPEN or OPEN_AVAILABLE, with these before
- *                                                     the tables: u32 ms between checkpoints, u32
- *                                                     ms between rounds, u8 lanes, drop x n
- *                                                     (sized), (u64 rows, u64 bytes) x n (sized)
  *     READ_HELD   as READ, for up to `lanes` shards -> page (sized) x n
  *     HOLD     a hold (history_hold.h)             -> u8 intact (storage/kv_hold.h)
  *     BOUND    nothing                             -> nothing; the versions after the `ts` of the
- *                                                     last OPEN need not be kept (level 15)
+ *                                                     last OPEN need not be kept
  *     NOTE     place (sized)                       -> nothing
- *     OPEN_INDEXED   as OPEN                       -> as OPEN_HELD, with these before the tables:
+  *     OPEN_INDEXED   u64 floor, u64 ts             -> as OPEN_HELD, with these before the tables:
  *                                                     u32 number of indexes, origin
  *     READ_MARKED    u64 mark, as READ_HELD        -> as READ_HELD
  *     COPIED   staged x n                          -> nothing
@@ -35,7 +33,7 @@
  *     READ_PARTS   as READ_HELD, with an end (sized; empty: none) after each range
  *                                                  -> as READ_HELD
  *     PACE     u8 percent of the time to work beside a busy application
- *                                                  -> u8 percent for its current load (level 15)
+ *                                                  -> u8 percent for its current load
  *     LEADERS  (u64 storage, u16 shard, key (sized)) x n
  *                                                  -> live nodes (sized; u32 each), u32 node x n
  *     DELEGATE u32 node, assignment                -> name of a data file, or error message (sized)
@@ -44,8 +42,6 @@
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
- *     PLAN     schema, table, new schema, new name (sized; all empty: the whole cluster)
- *                                                  -> table x n; nothing is changed yet
  *     BEGIN    nothing                             -> nothing
  *     ROWS     u64 storage, versions               -> nothing
  *     INDEX    u64 storage (all its rows are sent) -> nothing
@@ -62,50 +58,49 @@
  * response, `from` is the latest time in [floor, ts] at which a table or a column was dropped. The
  * dropped data cannot be read for earlier times.
  *
- * OPEN_AVAILABLE (BACKUP_PARTIAL_LEVEL) succeeds even if data groups are unavailable. With
+ * A tolerant OPEN succeeds even if data groups are unavailable. With
  * `partial`, READ does not wait for the transactions that depend on these groups.
  *
- * OPEN_HELD, READ_HELD and HOLD need BACKUP_HOLD_LEVEL. Their tables include those that were
- * dropped after `floor`, so drops do not raise `from`.
+  * Unless the round is partial, its tables include those that were dropped after `floor`, so
+ * drops do not raise `from`.
  *
- * OPEN_INDEXED and the next three requests need BACKUP_INDEX_LEVEL. backup_origin.h defines origin
- * and staged. The tables then include the indexes as of `ts`, and staged tables can be read too.
+  * For OPEN_INDEXED and the next three requests, backup_origin.h defines origin and staged. The
+ * tables then include the indexes as of `ts`, and staged tables can be read too.
  * READ_MARKED checks the groups for the given mark, and not for the `known` of each range. COPIED
  * says up to which timestamps the archive has the staged tables.
  *
- * SPLITS and the next five requests need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets
+ * SPLITS lists the keys between the tablets
  * of a shard that has several. They may be outdated, because READ_PARTS accepts any bounds.
  * READ_SOME lets the node bound the response, which would otherwise hold four long rows.
  *
  * LEADERS names the node that probably leads each key, or 0. DELEGATE needs no OPEN. It runs a
  * worker on the node, and waits for its end. client/backup/backup_assignment.h defines its input.
  *
- * These requests of a switchover need STREAM_HANDOVER_LEVEL. Only nodes interpret the streams.
+ * These requests belong to a switchover. Only nodes interpret the streams.
  *
  *     LIST_STREAMS    nothing                      -> streams (sized; empty: none), and the names
  *                                                     of their slots (sized each)
  *     STAGE_STREAMS   streams                      -> nothing
  *
- * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
+ * NOTE says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
  */
 #ifndef CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 #define CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 
+#include <stdint.h>
+
 #include "base/cluster_version.h"
 
 enum backup_request {
     BACKUP_ASK_HELLO = 1,
-    BACKUP_ASK_OPEN,
-    BACKUP_ASK_READ,
+    BACKUP_ASK_READ = 3,
     BACKUP_ASK_OBJECTS,
-    BACKUP_ASK_PLAN,
-    BACKUP_ASK_BEGIN,
+    BACKUP_ASK_BEGIN = 6,
     BACKUP_ASK_ROWS,
     BACKUP_ASK_INDEX,
     BACKUP_ASK_COMMIT,
-    BACKUP_ASK_OPEN_AVAILABLE,
-    BACKUP_ASK_NOTE,
+    BACKUP_ASK_NOTE = 11,
     BACKUP_ASK_END,
     BACKUP_ASK_OPEN_HELD,
     BACKUP_ASK_READ_HELD,
@@ -125,7 +120,7 @@ enum backup_request {
 
 enum { BACKUP_ASK_LIST_STREAMS = 48, BACKUP_ASK_STAGE_STREAMS };
 
-enum backup_drop {
+enum backup_drop : uint8_t {
     BACKUP_DROP_TABLE = 1,
     BACKUP_DROP_ROWS, /* The table was truncated, rewritten or resharded. */
     BACKUP_DROP_COLUMN,
@@ -139,7 +134,9 @@ enum {
     BACKUP_BYTES_MAX = 260 * 1024 * 1024,
 };
 
-/* The ID of the physical table with the replication origins, which needs BACKUP_ORIGINS_LEVEL. */
+/* The ID of the physical table with the replication origins. */
 enum { BACKUP_ORIGINS = 5 };
+/* The files of this cluster version and later ones have that table. */
+enum { BACKUP_FIRST_WITH_ORIGINS = 15 };
 
 #endif

@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "base/runtime/hlc.h"
 
-enum history_kind {
+enum history_kind : uint8_t {
     HISTORY_PUT = 1,
     HISTORY_DELETE,
     HISTORY_KNOWN, /* A PUT whose row the requester already has. It is never stored in a backup. */
@@ -23,7 +23,7 @@ enum history_kind {
 enum { HISTORY_PAGE_BYTES = 256 * 1024 };
 
 struct history_version {
-    uint8_t kind; /* An enum history_kind. */
+    enum history_kind kind;
     hlc_time ts;
     const uint8_t *key, *row; /* These point into the encoded data. The key is never empty. */
     size_t key_len, row_len;

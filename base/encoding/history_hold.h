@@ -17,8 +17,8 @@ struct history_hold {
     hlc_time previous, latest;
     bool is_scheduled;
     bool supersedes;    /* Whether the request releases all other scheduled holds. */
-    bool keeps_indexes; /* Whether dropped indexes stay too. It needs BACKUP_INDEX_LEVEL. */
-    /* Whether no history after the latest mark is needed. It needs VERSION_GAPS_LEVEL. */
+    bool keeps_indexes; /* Whether dropped indexes stay too. */
+    /* Whether no history after the latest mark is needed. */
     bool is_bounded;
 };
 

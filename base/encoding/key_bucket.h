@@ -10,7 +10,7 @@
 #include "base/hash.h"
 
 /* How the leading key parts of a physical table (kv_schema.n_hash_parts) determine the shard. The
- * values are stored. All but KEY_HASH_PREFIX need cluster version 10. */
+ * values are stored. */
 enum key_hash_method {
     KEY_HASH_PREFIX, /* A hash of the bytes of all these parts. */
     KEY_HASH_VALUE,  /* The bucket of the value of the last of these parts. */

@@ -1,4 +1,4 @@
-/* restore_wire.h: the requests of a restore from cluster version 13 on. They extend backup_wire.h.
+/* restore_wire.h: the requests of a restore. They extend backup_wire.h.
  *
  *     FIND     key (sized), u64 job (0: any)       -> u64 job, u64 moment, u8 has succeeded
  *     PLAN     u8 enum restore_scope, u8 is same cluster, u8 enum restore_flags, u64 moment,
@@ -27,11 +27,10 @@
  * saved ones. The node saves checkpoints when it sees fit, and at SAVE. BLOCKS replaces ROWS for
  * a shard that is sent from its start, and whose stored blocks have exactly its rows.
  *
- * From cluster version 14 on, PLAN can name a schema or a set of tables. Both have an empty new
+ * PLAN can name a schema or a set of tables. Both have an empty new
  * name. The further tables of a set follow it, and an empty new schema leaves each in its own.
  *
- * Cluster version 15 adds SHARE, the response to SAVE, and the interval in that to STAGE. SHARE
- * loads any rows of a shard, and leaves its checkpoint to a later ROWS without versions.
+ * SHARE loads any rows of a shard, and leaves its checkpoint to a later ROWS without versions.
  *
  * From BACKUP_PREPARED_LEVEL on, a restore of less than the cluster sends PREPARED before PLAN. It
  * has versions of BACKUP_ORIGINS, among which the node finds the prepared transactions. Its
@@ -76,9 +75,9 @@ enum restore_scope {
 
 enum restore_flags {
     RESTORE_WITH_SETTINGS = 1,
-    RESTORE_WITHOUT_TABLESPACES = 2, /* It needs cluster version 14. */
-    RESTORE_WITH_ORIGINS = 4,        /* The backup has the table BACKUP_ORIGINS. */
-    RESTORE_REFUSES_LOSS = 8,        /* Nodes before release 0.16 ignore it. */
+    RESTORE_WITHOUT_TABLESPACES = 2,
+    RESTORE_WITH_ORIGINS = 4, /* The backup has the table BACKUP_ORIGINS. */
+    RESTORE_REFUSES_LOSS = 8, /* Nodes before release 0.16 ignore it. */
 };
 
 #define RESTORE_LOSS_ERROR ERR_INTEGRITY_CONSTRAINT_VIOLATION

@@ -9,7 +9,7 @@
  * the value has not changed. The decoders of row.h reject version 2, so they never mistake a
  * reference for a value.
  *
- * From UNREAD_VALUES_LEVEL on, the hash can instead be the value's CRC-32C, followed by the bytes
+ * The hash can instead be the value's CRC-32C, followed by the bytes
  * "CRC1". A table file has that checksum beside the value's address. In a write request, the listed
  * columns hold placeholders instead of references (long-values.md).
  */

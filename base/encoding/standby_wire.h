@@ -1,5 +1,5 @@
 /* standby_wire.h: the requests of a standby cluster's follower and of `cairnctl standby`. They
- * extend backup_wire.h, and need CLUSTER_ROLE_LEVEL. recovery/standby.md has the rules.
+ * extend backup_wire.h. recovery/standby.md has the rules.
  *
  * These requests come from the administrator:
  *
@@ -8,11 +8,9 @@
  *     HURRY    u64 number, u64 until                           -> state
  *     PROMOTE  u64 the latest applied timestamp to accept      -> state
  *
- * From ONE_WRITER_LEVEL on, the last three can end with a u8. For FOLLOW, it says whether another
+ * The last three can end with a u8. For FOLLOW, it says whether another
  * history may replace the data. For HURRY and the response to POLL, it is an enum standby_aim. For
  * PROMOTE, it says whether to detach, and a second u8 says whether to start the staged streams.
- * The aim is sent at any version, because older nodes ignore it. A HURRY without one comes from an
- * older cairnctl, and the node chooses the aims of a promotion.
  *
  * A source has the syntax of backup_schedule.h. HURRY asks the follower to ignore its delay, to
  * apply the files up to `until` and no others, and then to answer. It lapses unless it is repeated
@@ -21,7 +19,7 @@
  *     CLAIM    nothing                                         -> state
  *     POLL     nothing                                         -> u64 number, u64 until, u64 since
  *     REPORT   u64 number (0: answers no HURRY), progress (sized), error (sized) -> nothing
- *     SUCCESSOR  the ID in the next marker (sized)             -> nothing (ONE_WRITER_LEVEL)
+ *     SUCCESSOR  the ID in the next marker (sized)             -> nothing
  *     MARKED   nothing                                         -> nothing
  *
  *     BEGIN    u64 ts, u8 is reload, u32 level, cluster (sized), origin (backup_origin.h)
@@ -66,18 +64,18 @@ enum standby_ask {
 };
 
 /* What the follower does before it answers a HURRY. Each aim includes the earlier ones. */
-enum standby_aim {
+enum standby_aim : uint8_t {
     STANDBY_AIM_FILES,      /* It applies the files. */
     STANDBY_AIM_MARKER,     /* It writes the marker, unless another cluster has done so. */
     STANDBY_AIM_EXPIRY,     /* It waits until the old primary acknowledges no more writes. */
     STANDBY_AIM_FINAL_FILE, /* It waits for the final file, if the old primary is running. */
 };
 
-enum standby_work {
+enum standby_work : uint8_t {
     STANDBY_LOAD_ROWS = 1, /* LOAD sends all rows. */
     STANDBY_LOAD_CHANGES,  /* LOAD sends the step's changes. */
     STANDBY_APPLY_CHANGES, /* CHANGE sends the step's changes. */
-    STANDBY_APPLY_ROWS,    /* CHANGE sends all rows. It needs BACKUP_ORIGINS_LEVEL. */
+    STANDBY_APPLY_ROWS,    /* CHANGE sends all rows. */
 };
 
 enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };
@@ -110,7 +108,7 @@ struct standby_state {
     char answer[STANDBY_TEXT_BYTES]; /* The error with which that HURRY has ended, or "". */
     /* The names of the primary's prepared transactions at applied_ts, each sized. */
     struct buf_reader prepared;
-    /* Nodes of earlier releases do not send the remaining fields, which cluster_role.h explains. */
+    /* cluster_role.h explains the remaining fields. */
     bool is_detached, is_source_standby, is_source_final;
     hlc_time primary_ts;
     uint64_t lease_ms; /* The duration of a primary's write lease. */

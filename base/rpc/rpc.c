@@ -38,8 +38,6 @@ struct rpc *rpc_create(struct runtime *runtime, const struct rpc_config *config)
         list_init(&rc->strangers);
         list_init(&rc->local);
         list_init(&rc->detached);
-        list_init(&rc->passengers);
-        intmap_init(&rc->conns_by_id);
         cond_init(&rc->ended);
         rpc_watch_init(rc);
         uint64_t seed;
@@ -57,7 +55,6 @@ void rpc_destroy(struct rpc *rpc)
         for (size_t k = 0; k < rc->peers.entry_count; k++)
             free(rc->peers.entries[k].value);
         intmap_done(&rc->peers);
-        intmap_done(&rc->conns_by_id);
         buf_done(&rc->wanted);
         free(rc);
     }
@@ -148,7 +145,6 @@ static void stop_core(struct task *task, void *arg)
         rpc->listener = NULL;
     }
     idle_flush_run(task->core, true); /* The answers of earlier turns must still leave. */
-    rpc_piggyback_stop(rc);
     break_conns(rc, "the node is shutting down");
     list_each(struct rpc_service, service, &rc->detached, link)
     {
@@ -247,7 +243,6 @@ static void probe_streams(struct rpc_core *rc, node_id id)
     {
         struct rpc_header h = {.kind = RPC_STREAM_CREDIT, .cls = conn->cls, .msg_len = 1};
         if (conn->remote == id && conn->state == RPC_UP && conn->streams.count) {
-            conn->piggyback.needs_own_write = true; /* A restarted peer resets this socket. */
             rpc_conn_send(conn, &h, "", NULL);
         }
     }

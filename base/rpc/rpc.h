@@ -16,8 +16,7 @@
  * id, node id and protocol version, and tell their level and build.
  *
  * Everything written in one turn of the loop leaves in one write: requests, answers, one-way
- * messages. A busy core collects those of several turns (idle_flush.h), and combines the small
- * writes for one peer (rpc_piggyback.h).
+ * messages. A busy core collects those of several turns (idle_flush.h).
  *
  * Failure. A call ends when it is answered, its timeout passes, the connection breaks, or the peer
  * is declared down (rpc_peer_down, by the liveness of the floor above): at once, not at TCP's
@@ -71,7 +70,7 @@ struct rpc;
  * exchange, such as plans. */
 struct rpc_version {
     uint32_t level; /* 0: not known yet */
-    uint64_t build; /* 0: of level 1 programs, which do not tell */
+    uint64_t build;
 };
 
 struct rpc_config {

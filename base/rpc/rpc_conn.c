@@ -65,8 +65,6 @@ static struct rpc_conn *make_conn(struct rpc_core *rc, uint8_t cls, bool dialled
     intmap_init(&conn->parts);
     mutex_init(&conn->writing);
     wait_queue_init(&conn->greeted);
-    list_init(&conn->piggyback.chunks);
-    cond_init(&conn->piggyback.changed);
     list_push_back(&rc->conns, &conn->link);
     rc->fibers++;
     return conn;
@@ -163,7 +161,6 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
     }
     rpc_watch_broken(conn);
     rpc_relay_broken(conn);
-    rpc_piggyback_broken(conn);
     if (was_up)
         metric_add(conn->rc->core->metrics, METRIC_rpc_connections, -1);
     buf_reset(&conn->out);
@@ -192,10 +189,6 @@ void rpc_conn_flush(struct rpc_conn *conn)
 {
     if (conn->state != RPC_UP)
         return;
-    if (conn->piggyback.carrier_id)
-        rpc_piggyback_put_barrier(conn);
-    conn->piggyback.needs_own_write = false;
-    conn->piggyback.written_bytes += conn->out.len;
     if (conn->out.len == 0)
         return;
 
@@ -213,11 +206,7 @@ void rpc_conn_flush(struct rpc_conn *conn)
 static void flush_deferred(struct core *core, struct core_defer *defer)
 {
     struct rpc_conn *conn = container_of(defer, struct rpc_conn, flush);
-    if (conn->state == RPC_UP) /* A broken connection can outlive its rpc_core. */
-        rpc_piggyback_gather(conn);
-    list_remove(&conn->piggyback.link);
-    if (conn->out.len || conn->piggyback.needs_own_write)
-        rpc_conn_flush(conn);
+    rpc_conn_flush(conn);
     rpc_conn_unref(conn);
 }
 
@@ -225,9 +214,6 @@ void rpc_conn_schedule_flush(struct rpc_conn *conn)
 {
     if (conn->state != RPC_UP || conn->flush.queued)
         return;
-    if (conn->cls == RPC_STATEMENT && !list_node_is_in(&conn->piggyback.link))
-        list_push_back(&conn->rc->passengers, &conn->piggyback.link);
-
     /* Leases must not wait, and bulk data has nothing to gain. */
     struct core *core = conn->rc->core;
     bool may_hold = conn->cls == RPC_CONSENSUS || conn->cls == RPC_STATEMENT;
@@ -247,7 +233,6 @@ static void send_direct(struct rpc_conn *conn, const uint8_t *head, const struct
         return;
     struct file_iov iov[3] = {
         {head, RPC_HEADER_BYTES}, {msg, header->msg_len}, {payload, header->payload_len}};
-    conn->piggyback.written_bytes += RPC_HEADER_BYTES + header->msg_len + header->payload_len;
     if (wire_queue(conn, iov, 3, &err))
         rpc_conn_break(conn, err.message);
 }
@@ -318,9 +303,6 @@ static int send_part(struct task *task, struct rpc_conn *conn, const struct rpc_
         metric_add(task->core->metrics, METRIC_rpc_bytes_sent,
                    (int64_t)sizeof head + h.msg_len + len);
         rc = sock_writev(task, conn->sock, iov, 3, err);
-        conn->piggyback.written_bytes += sizeof head + h.msg_len + len;
-        if (rc) /* A canceled write leaves that count uncertain. */
-            conn->piggyback.is_possible = false;
     }
     mutex_unlock(task, &conn->writing);
     struct err own;
@@ -339,7 +321,7 @@ int rpc_conn_send_long(struct task *task, struct rpc_conn *conn, const struct rp
     while (total > RPC_PART_BYTES && conn->state == RPC_DIALLING)
         if (wait_queue_wait(task, &conn->greeted, TASK_FOREVER) == PARK_CANCELED)
             return task_cancel_error(task, err);
-    if (total <= RPC_PART_BYTES || !conn->takes_parts) {
+    if (total <= RPC_PART_BYTES) {
         rpc_conn_announce_tenant(task, conn, h);
         rpc_conn_send(conn, h, msg, payload);
         return 0;
@@ -535,10 +517,6 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
     case RPC_TENANT:
         rpc_tenant_receive(conn, h);
         break;
-    case RPC_CHUNK:
-    case RPC_BARRIER:
-        rpc_piggyback_receive(task, conn, h, body);
-        break;
     case RPC_CRASH:
         rpc_crash_receive(conn, h->corr, rpc_method_name(conn->rc->rpc, h->method));
         rpc_conn_break(conn, "the node has crashed");
@@ -569,8 +547,10 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
 
 /* ---- reading ---- */
 
-int rpc_conn_serve_frame(struct task *task, struct rpc_conn *conn, const struct rpc_header *header,
-                         const uint8_t *body, struct rpc_frame *take_frame, struct err *err)
+/* `take_frame` is NULL unless the frame has memory of its own. Fails if the sender has left the
+ * cluster. */
+static int serve_frame(struct task *task, struct rpc_conn *conn, const struct rpc_header *header,
+                       const uint8_t *body, struct rpc_frame *take_frame, struct err *err)
 {
     if (rpc_check_generation(conn->rc->rpc, conn->remote, conn->generation, err) ||
         (conn->bearer && rpc_guard_frame(conn, header, err))) {
@@ -599,9 +579,8 @@ static int serve_frames(struct task *task, struct rpc_conn *conn, struct err *er
             free(owned);
             break;
         }
-        if (rpc_conn_serve_frame(task, conn, &h, body, owned, err))
+        if (serve_frame(task, conn, &h, body, owned, err))
             return err->code;
-        rpc_piggyback_advance(conn);
     }
     return err_set(err, ERR_CONNECTION_FAILURE, "closed");
 }
@@ -617,6 +596,10 @@ static void own_hello(struct rpc *rpc, struct rpc_conn *conn, struct rpc_hello *
                               .core = conn->rc->core->index,
                               .version = RPC_VERSION,
                               .is = rpc->config.version};
+    /* Release 0.15 would send the frames of other connections over this one, unless the answer to
+     * its hello names another core. */
+    if (!conn->dialled && conn->cls == RPC_CONSENSUS)
+        out->core = UINT32_MAX;
     out->generation = rpc_generation_of(rpc, out->self);
     store_le64(out->cluster_id, atomic_load(&rpc->cluster_lo));
     store_le64(out->cluster_id + 8, atomic_load(&rpc->cluster_hi));
@@ -646,11 +629,6 @@ static int check_hello(struct rpc *rpc, const struct rpc_hello *mine,
     if (is_zero_cluster(mine->cluster_id) || is_zero_cluster(theirs->cluster_id))
         return 0;
     return rpc_check_generation(rpc, theirs->self, theirs->generation, err);
-}
-
-static bool may_watch(const struct rpc *rpc)
-{
-    return rpc->config.version.level >= RPC_LINK_LEVEL && OPTIMIZATION(connection_probes);
 }
 
 /* A hello with a correlation id offers or agrees to watch the connection, and is padded. An older
@@ -695,7 +673,7 @@ static int read_hello(struct task *task, struct rpc_conn *conn, struct rpc_hello
         return rc;
     if (ended)
         return err_set(err, ERR_CONNECTION_FAILURE, "the other side closed the connection");
-    conn->watch.id = may_watch(conn->rc->rpc) ? h.corr : 0;
+    conn->watch.id = h.corr;
     if (h.kind == RPC_HELLO_RELAY && !conn->dialled) {
         struct buf_reader route = buf_reader_of(body + h.msg_len, h.payload_len);
         conn->route.target = buf_take_le16(&route);
@@ -718,7 +696,7 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
 {
     struct rpc_hello mine, theirs;
     own_hello(conn->rc->rpc, conn, &mine);
-    if (conn->owner && may_watch(conn->rc->rpc))
+    if (conn->owner)
         conn->watch.id = 1 + prng_below(&conn->rc->jitter, INT64_MAX);
     mono_ns start = task->core->now;
     send_hello(conn, conn->route.target ? RPC_HELLO_RELAY : RPC_HELLO, &mine, NULL);
@@ -743,9 +721,6 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
     if (!rc) {
         conn->remote = theirs.self;
         conn->generation = theirs.generation;
-        conn->takes_parts = theirs.is.level >= RPC_PART_LEVEL;
-        if (mine.self) /* Otherwise, the peer cannot match it with this node's other connections. */
-            rpc_piggyback_greeted(conn, &theirs);
         rpc_version_note(conn->rc->rpc, &theirs);
     }
     return rc;
@@ -787,7 +762,6 @@ static void mark_up(struct rpc_conn *conn)
     conn->state = RPC_UP;
     conn->watch.is_on = conn->watch.id != 0;
     conn->watch.unreported_bytes = 0;
-    rpc_piggyback_up(conn);
     wait_queue_wake_all(&conn->greeted);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connects, 1);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connections, 1);
@@ -936,14 +910,11 @@ static void adopt_conn(struct task *task, void *arg)
     struct rpc_conn *conn = make_conn(rc, a->hello.cls, false);
     conn->remote = a->hello.self;
     conn->generation = a->hello.generation;
-    conn->takes_parts = a->hello.is.level >= RPC_PART_LEVEL;
-    conn->takes_crash_reports = a->hello.is.level >= RPC_CRASH_LEVEL;
     conn->sock = a->sock;
     rpc_guard_set_bearer(conn);
     conn->in = mem_alloc(RPC_READ_BYTES);
     conn->route = a->route;
     conn->watch.id = a->watch_id;
-    rpc_piggyback_greeted(conn, &a->hello);
     sock_keepalive(conn->sock, &keepalive);
     conn->fiber = task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted",
                              conn->route.target ? run_tunnel : run_accepted, conn);

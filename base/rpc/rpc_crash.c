@@ -28,7 +28,7 @@ static const struct sock *report_crash(const struct task_caller *base)
 {
     const struct rpc_caller *caller = container_of(base, const struct rpc_caller, base);
     struct rpc_conn *conn = caller->conn;
-    if (conn->state != RPC_UP || !conn->takes_crash_reports)
+    if (conn->state != RPC_UP)
         return NULL;
 
     struct rpc_header header = {.kind = RPC_CRASH,
@@ -38,7 +38,6 @@ static const struct sock *report_crash(const struct task_caller *base)
     uint8_t frame[RPC_HEADER_BYTES];
     struct err ignored;
     rpc_header_store(frame, &header, NULL, NULL);
-    conn->piggyback.written_bytes += sizeof frame;
     if (sock_queue(conn->sock, &(struct file_iov){frame, sizeof frame}, 1, &ignored))
         return NULL;
     return tls_underlying_sock(conn->sock);
@@ -59,7 +58,6 @@ void rpc_crash_broadcast(struct core *core, struct rpc *rpc, uint16_t method, co
 
         struct file_iov parts[] = {{frame, sizeof frame}, {message, len}};
         struct err ignored;
-        conn->piggyback.written_bytes += sizeof frame + len;
         (void)!sock_queue(conn->sock, parts, 2, &ignored);
     }
 }

@@ -9,8 +9,7 @@
  *
  * Long frames of a fiber travel in parts (RPC_PART), between which everybody else's go, on both
  * sides: what sends, reads and checks them gives way after each. A part names its place in the body
- * of the whole (u32); the first brings the header of the whole too. Programs below level 3 know no
- * parts.
+ * of the whole (u32); the first brings the header of the whole too.
  *
  * An rpc_core is the part of one core; all its state is that core's alone. A connection is used in
  * one direction: the side that dialled sends requests, one-way messages and stream openings, the
@@ -26,7 +25,6 @@
 #include "base/rpc/rpc.h"
 #include "base/rpc/rpc_generation.h"
 #include "base/rpc/rpc_link_int.h"
-#include "base/rpc/rpc_piggyback.h"
 #include "base/runtime/log.h"
 #include "base/runtime/sync.h"
 
@@ -63,8 +61,6 @@ enum rpc_kind {
     RPC_ABANDON,
     RPC_PATH_ASK, /* See rpc_link.c. */
     RPC_PATH_OFFER,
-    RPC_CHUNK, /* See rpc_piggyback.h. */
-    RPC_BARRIER,
     RPC_TENANT = 40, /* rpc_tenant.h */
     RPC_CRASH,       /* rpc_crash.h */
 };
@@ -72,7 +68,7 @@ enum rpc_kind {
 /* Returns whether a frame is about the connection itself, and belongs to no method. */
 static inline bool rpc_kind_is_control(uint8_t kind)
 {
-    return kind >= RPC_PING && kind <= RPC_BARRIER;
+    return kind >= RPC_PING && kind <= RPC_PATH_OFFER;
 }
 
 struct rpc_header {
@@ -102,8 +98,8 @@ struct rpc_hello {
     uint8_t cls;
     uint32_t core;
     uint32_t version;
-    struct rpc_version is; /* behind what level 1 programs say and read */
-    uint32_t generation;   /* Of `self`. Programs before level 11 do not send it. */
+    struct rpc_version is;
+    uint32_t generation;   /* Of `self`. */
 };
 
 enum rpc_state { RPC_DIALLING, RPC_UP, RPC_BROKEN };
@@ -139,7 +135,6 @@ struct rpc_conn {
     struct intmap parts;    /* corr -> struct rpc_parts */
     uint64_t next_corr;
     struct task_tag tag;       /* That of the last RPC_TENANT frame. */
-    bool takes_parts;          /* the other side knows them */
     struct mutex writing;      /* who waits for the socket to take a part; its fiber at the end */
     struct wait_queue greeted; /* no longer RPC_DIALLING */
     struct rpc_watch watch;
@@ -151,8 +146,6 @@ struct rpc_conn {
     struct rpc_conn *twin;    /* At a relay, the other side of the tunnel. */
     bool is_tunnel;           /* It was dialed as the far side of a tunnel. */
     bool is_copying;          /* At a relay, this side is connected. */
-    bool takes_crash_reports; /* The node that has dialed knows RPC_CRASH. */
-    struct rpc_piggyback piggyback;
 };
 
 struct rpc_peer {
@@ -213,9 +206,6 @@ struct rpc_core {
     mono_ns asked_at, newest_search_at;
     bool stopping;
     struct list detached; /* The services that have outlived their connections. */
-
-    struct list passengers;    /* The statement connections that wait for their flush. */
-    struct intmap conns_by_id; /* The established connections, by rpc_watch.id. */
 };
 
 struct rpc {
@@ -300,11 +290,6 @@ void rpc_conn_announce_tenant(const struct task *task, struct rpc_conn *conn,
 void rpc_conn_flush(struct rpc_conn *conn);
 /* Flushes at the end of the turn, or later if the core is busy. */
 void rpc_conn_schedule_flush(struct rpc_conn *conn);
-/* Acts on a received frame. `take_frame` is NULL unless the frame has memory of its own. Fails if
- * the sender has left the cluster. */
-MUST_CHECK int rpc_conn_serve_frame(struct task *task, struct rpc_conn *conn,
-                                    const struct rpc_header *header, const uint8_t *body,
-                                    struct rpc_frame *take_frame, struct err *err);
 void rpc_run_oneway(struct task *task, const struct rpc_method *m, const struct rpc_in *in);
 void rpc_accept_loop(struct task *task, void *arg);
 enum task_class rpc_task_class(uint8_t cls);

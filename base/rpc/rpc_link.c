@@ -337,7 +337,7 @@ void rpc_link_ask(struct rpc *rpc)
     struct rpc_core *rc = rpc->cores[0];
     mono_ns now = rc->core->now;
     uint64_t interval_ns = clamp((now - rc->newest_search_at) / 8, 0, ASK_NS_MAX);
-    if (rc->wanted.len && OPTIMIZATION(link_relay) && now >= rc->asked_at + interval_ns) {
+    if (rc->wanted.len && now >= rc->asked_at + interval_ns) {
         size_t count = rc->peers.entry_count, first = prng_below(&rc->jitter, count);
         rc->asked_at = now;
         for (size_t i = 0, asked = 0; i < count && asked < ASKED_NODES_MAX; i++) {

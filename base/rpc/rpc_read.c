@@ -20,7 +20,6 @@ static int wire_read(struct task *task, struct rpc_conn *conn, void *out, size_t
     if (rc)
         return rc;
     metric_add(task->core->metrics, METRIC_rpc_bytes_received, (int64_t)*got);
-    conn->piggyback.read_bytes += *got;
     watch->unreported_bytes += *got;
     rpc_watch_note_progress(conn);
     return 0;

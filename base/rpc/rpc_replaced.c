@@ -8,7 +8,7 @@ int rpc_call_idempotent(struct task *task, struct rpc *rpc, const struct rpc_cal
                         struct rpc_reply *reply, struct err *err)
 {
     int code = rpc_call(task, rpc, call, reply, err);
-    if (code != ERR_CONNECTION_FAILURE || !OPTIMIZATION(connection_probes))
+    if (code != ERR_CONNECTION_FAILURE)
         return code;
     err_clear(err);
     return rpc_call(task, rpc, call, reply, err);

@@ -29,7 +29,6 @@ static void send_frame(struct rpc_conn *conn, enum rpc_kind kind, uint64_t corr,
                                 .cls = conn->cls,
                                 .corr = corr,
                                 .payload_len = is_padded ? RPC_PADDING_BYTES : 0};
-    conn->piggyback.needs_own_write = true; /* These frames test the socket itself. */
     rpc_conn_send(conn, &header, NULL, rpc_padding);
 }
 
@@ -63,7 +62,6 @@ void rpc_watch_ping(struct rpc_conn *conn, bool is_padded)
     watch->awaits_pong = true;
     watch->has_sent = false;
     watch->pinged_at = conn->rc->core->now;
-    conn->piggyback.pinged_bytes = conn->piggyback.written_bytes + conn->out.len;
     rpc_watch_start(conn);
     send_frame(conn, RPC_PING, 0, is_padded);
 }
@@ -97,7 +95,6 @@ void rpc_watch_receive(struct rpc_conn *conn, const struct rpc_header *header, c
         send_frame(conn, RPC_PONG, 0, header->payload_len != 0);
     } else if (header->kind == RPC_PONG) {
         take_pong(&conn->watch, conn->rc->core->now);
-        conn->piggyback.confirmed_bytes = conn->piggyback.pinged_bytes;
     } else if (header->kind == RPC_ABANDON && header->corr) {
         close_abandoned(conn, header->corr);
     } else if (header->kind == RPC_PATH_ASK) {

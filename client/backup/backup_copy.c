@@ -230,7 +230,7 @@ static int fetch_splits(struct copying *c, struct err *err)
     /* The frequent rounds of an archive must write nothing for a table that has not changed. */
     bool is_full = !backup_chain_last(chain);
     bool wants_parts = is_full || (!r->is_archive && !r->file.has_indexes);
-    if (r->lane_count == 1 || r->file.level < KV_RANGE_LEVEL || !wants_parts)
+    if (r->lane_count == 1 || !wants_parts)
         return 0;
 
     backup_link_request(link, BACKUP_ASK_SPLITS);
@@ -484,7 +484,7 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
 
 static bool allows_deferral(const struct backup_round *r)
 {
-    return r->lane_count > 1 && r->job->link.level >= KV_RANGE_LEVEL;
+    return r->lane_count > 1;
 }
 
 static struct buf *begin_request(struct backup_round *r)

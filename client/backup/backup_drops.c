@@ -7,7 +7,7 @@
 
 struct drop {
     hlc_time ts;
-    uint8_t kind; /* An enum backup_drop. */
+    enum backup_drop kind;
     char table[200];
 };
 

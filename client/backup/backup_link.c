@@ -49,10 +49,6 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     backup_env_peer(l, peer, sizeof peer);
     buf_put_u8(backup_link_request(l, BACKUP_ASK_HELLO), l->has_key);
     int rc = backup_link_ask(l, err);
-    if (rc == ERR_FEATURE_NOT_SUPPORTED)
-        return err_set(err, rc,
-                       "the node at %s runs a version that does not support backups: upgrade it",
-                       peer);
     if (rc)
         return rc;
     struct buf_reader in = buf_reader_of(l->answer.data, l->answer.len);
@@ -62,6 +58,12 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     if (in.bad || len != strlen(l->cluster) || memcmp(cluster, l->cluster, len) != 0)
         return err_set(err, ERR_CONNECTION_FAILURE,
                        "from this machine, address %s leads to a node of another cluster", peer);
+    if (l->level < CLUSTER_VERSION_OLDEST) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the cluster at %s has cluster version %u, which is too old for this cairnctl",
+                peer, l->level);
+        return err_hint(err, "Use the cairnctl of the cluster's release.");
+    }
     return 0;
 }
 
@@ -94,7 +96,7 @@ int backup_link_connect(struct backup_link *l, struct err *err)
 
 void backup_link_end(struct backup_link *l)
 {
-    struct err ignored; /* The backup is complete. An older node refuses the request. */
+    struct err ignored; /* The backup is complete. */
     backup_link_request(l, BACKUP_ASK_END);
     if (l->conn && (backup_link_ask(l, &ignored) || backup_link_finish(l, &ignored)))
         backup_env_disconnect(l);

@@ -216,7 +216,7 @@ static int attempt(struct attempts *a, struct err *err)
         return err->code;
     restore_send_close(r, true);
     if (r->job->dry_run)
-        return link->level < KV_LEVEL_LIVE_DATA ? 0 : end_statement(link, RESTORE_ASK_LEAVE, err);
+        return end_statement(link, RESTORE_ASK_LEAVE, err);
     a->is_committing = true;
     if (end_statement(link, BACKUP_ASK_COMMIT, err))
         return err->code;
@@ -383,31 +383,10 @@ static void print_result(const struct restoring *r)
         printf("}\n");
 }
 
-static int check_version(struct backup_job *job, struct err *err)
-{
-    bool is_set = job->table_list || job->scope == RESTORE_SCHEMA;
-    uint32_t version = is_set ? RESTORE_SET_LEVEL : KV_LEVEL_LIVE_DATA;
-    if (job->link.level >= version)
-        return 0;
-    const char *feature = is_set                           ? "restoring several tables"
-                          : job->scope == RESTORE_DATABASE ? "restoring one database"
-                          : job->scope == RESTORE_TABLE    ? "restoring a complete table"
-                          : job->detaches                  ? "--detach"
-                          : job->stream_count > 1          ? "--jobs"
-                                                           : NULL;
-    return !feature
-               ? 0
-               : err_set(
-                     err, ERR_FEATURE_NOT_SUPPORTED,
-                     "%s requires cluster version %u: upgrade the cluster and finalize the upgrade",
-                     feature, version);
-}
-
 int backup_restore(struct backup_job *job, struct err *err)
 {
-    struct attempts a = {
-        .r.job = job, .is_one_transaction = job->dry_run || job->link.level < KV_LEVEL_LIVE_DATA};
-    if (choose_moment(&a.r, job->as_of, err) || check_version(job, err))
+    struct attempts a = {.r.job = job, .is_one_transaction = job->dry_run};
+    if (choose_moment(&a.r, job->as_of, err))
         return err->code;
     make_key(job, &a.key);
     int rc = run(&a, err);

@@ -25,21 +25,16 @@ static bool has_indexes(const struct backup_job *job)
     return job->chain.n_files ? job->chain.files[0]->has_indexes : job->wants_indexes;
 }
 
-/* Only an archive needs the row versions after its round, from which the next round continues. */
-static bool is_bounded(const struct backup_round *r)
-{
-    return !r->is_archive && r->job->link.level >= VERSION_GAPS_LEVEL;
-}
-
 /* ---- requests that fail over between nodes ---- */
 
 static int ask_open(struct backup_round *r, struct err *err)
 {
     struct backup_link *link = &r->job->link;
-    struct buf *request = backup_link_request(link, r->open_request);
+    struct buf *request = backup_link_request(link, r->file.has_indexes ? BACKUP_ASK_OPEN_INDEXED
+                                                                        : BACKUP_ASK_OPEN_HELD);
     buf_put_le64(request, r->floor);
     buf_put_le64(request, r->file.ts);
-    if (r->open_request == BACKUP_ASK_OPEN_HELD)
+    if (!r->file.has_indexes)
         buf_put_u8(request, r->tolerates_groups);
     /* A file that has begun as a complete one must stay complete after a change of node. */
     if (r->tolerates_groups)
@@ -51,7 +46,9 @@ static int ask_open(struct backup_round *r, struct err *err)
     struct buf opened = link->answer;
     link->answer = (struct buf){0};
     int rc = backup_link_handshake(link, err);
-    if (!rc && is_bounded(r)) {
+    /* Only an archive needs the row versions after its round, from which the next round
+     * continues. */
+    if (!rc && !r->is_archive) {
         backup_link_request(link, BACKUP_ASK_BOUND);
         rc = backup_link_ask(link, err);
     }
@@ -145,7 +142,7 @@ static void put_hold(struct backup_job *job, struct history_hold hold)
 
 static int ask_hold(struct backup_round *r, struct history_hold hold, struct err *err)
 {
-    hold.is_bounded = is_bounded(r);
+    hold.is_bounded = !r->is_archive;
     put_hold(r->job, hold);
     return backup_round_ask(r, err);
 }
@@ -197,14 +194,12 @@ static int take_opened(struct backup_round *r, struct err *err)
     r->file.from = buf_take_le64(&in);
     if (r->tolerates_groups && take_unavailable(r, &in, err))
         return err->code;
-    if (r->open_request == BACKUP_ASK_OPEN_HELD || r->file.has_indexes) {
-        r->is_held = r->file.has_segments = !r->file.is_partial;
-        r->checkpoint_us = buf_take_le32(&in) * UINT64_C(1000);
-        r->job->suggested_every_us = buf_take_le32(&in) * UINT64_C(1000);
-        r->lane_count = buf_take_u8(&in);
-        r->file.drops = backup_list_take(&in);
-        r->estimates = backup_list_take(&in);
-    }
+    r->is_held = r->file.has_segments = !r->file.is_partial;
+    r->checkpoint_us = buf_take_le32(&in) * UINT64_C(1000);
+    r->job->suggested_every_us = buf_take_le32(&in) * UINT64_C(1000);
+    r->lane_count = buf_take_u8(&in);
+    r->file.drops = backup_list_take(&in);
+    r->estimates = backup_list_take(&in);
     uint32_t index_count = r->file.has_indexes ? buf_take_le32(&in) : 0;
     if (r->file.has_indexes && !backup_origin_take(&in, &r->file.origin))
         return backup_link_fail_answer(err);
@@ -261,17 +256,11 @@ static int choose_request(struct backup_round *r, struct err *err)
     const struct backup_job *job = r->job;
     r->file.has_indexes = has_indexes(job);
     bool waits_for_groups = r->is_archive || r->assignment || r->file.has_indexes;
-    r->tolerates_groups = !waits_for_groups && job->link.level >= BACKUP_PARTIAL_LEVEL;
-    r->open_request = r->file.has_indexes                    ? BACKUP_ASK_OPEN_INDEXED
-                      : job->link.level >= BACKUP_HOLD_LEVEL ? BACKUP_ASK_OPEN_HELD
-                      : r->tolerates_groups                  ? BACKUP_ASK_OPEN_AVAILABLE
-                                                             : BACKUP_ASK_OPEN;
+    r->tolerates_groups = !waits_for_groups;
     if (!job->allows_partial || r->tolerates_groups)
         return 0;
-    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s",
-                   r->file.has_indexes
-                       ? "a backup with indexes cannot be partial"
-                       : "a backup cannot be partial until the upgrade is finalized");
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s cannot be partial",
+                   r->file.has_indexes ? "a backup with indexes" : "an archive");
 }
 
 static int open_round(struct backup_round *r, struct err *err)
@@ -353,7 +342,7 @@ static void record_round(const struct backup_round *r)
     struct backup_link *link = &r->job->link;
     const char *place = r->job->chain.store->place;
     struct err err;
-    if (!r->job->is_recorded || link->level < BACKUP_NOTE_LEVEL || !r->file.from ||
+    if (!r->job->is_recorded || !r->file.from ||
         !backup_is_whole(backup_chain_last(&r->job->chain)))
         return;
     buf_put_sized(backup_link_request(link, BACKUP_ASK_NOTE), place, strlen(place));
@@ -428,8 +417,7 @@ int backup_round_watch(struct backup_round *r, struct err *err)
 int backup_round_adapt_pace(struct backup_round *r, struct err *err)
 {
     struct backup_job *job = r->job;
-    bool may_rise =
-        job->adapts_pace && job->pace_percent < 100 && job->link.level >= KV_RANGE_LEVEL;
+    bool may_rise = job->adapts_pace && job->pace_percent < 100;
     if (!may_rise || backup_clock_us() < r->pace_due_us)
         return 0;
 

@@ -3,7 +3,7 @@
  * backup_round.c opens the round and commits its files, and backup_copy.c reads the shards.
  * backup_delegate.c has large parts copied by workers, each of which opens the same round.
  *
- * From BACKUP_HOLD_LEVEL on, a round is "held" unless it is partial. It then follows the rules of
+ * A round is "held" unless it is partial. It then follows the rules of
  * storage/kv_hold.h, reads several shards at once, and saves its progress in checkpoint files, from
  * which any later process continues.
  */
@@ -24,7 +24,6 @@ struct backup_round {
     struct backup_writer writer;
     struct buf opened;                   /* The response to OPEN. */
     struct buf_reader tables, estimates; /* These and the lists of `file` point into `opened`. */
-    uint8_t open_request;
     bool tolerates_groups;
     bool is_held, is_resumed;
     bool has_begun_file;

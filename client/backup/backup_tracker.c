@@ -96,7 +96,7 @@ static void claim_or_warn(struct backup_tracker *t)
 {
     struct err err;
     *t->epoch = *t->state = 0;
-    if (t->job->link.level >= BACKUP_HOLD_LEVEL && !t->job->dry_run && claim(t, &err))
+    if (!t->job->dry_run && claim(t, &err))
         fprintf(stderr, "cairnctl: this backup will not be listed as a job: %s\n", err.message);
 }
 

@@ -2,7 +2,7 @@
  * cancellation.
  *
  * The checkpoints are in the backup itself, so the backup goes on while the job's record cannot be
- * written. The tracker has a connection of its own, and does nothing below BACKUP_HOLD_LEVEL.
+ * written. The tracker has a connection of its own.
  */
 #ifndef CAIRN_CLIENT_BACKUP_BACKUP_TRACKER_H
 #define CAIRN_CLIENT_BACKUP_BACKUP_TRACKER_H

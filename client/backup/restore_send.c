@@ -111,19 +111,16 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
     if (send_whole_shard(r, (struct restore_stream){link, .table.storage = BACKUP_OBJECTS}, err) ||
         send_prepared(r, link, err))
         return err->code;
-    struct buf *request = backup_link_request(link, BACKUP_ASK_PLAN);
-    if (job->link.level >= KV_LEVEL_LIVE_DATA) {
-        backup_link_request(link, RESTORE_ASK_PLAN);
-        buf_put_u8(request, job->scope);
-        buf_put_u8(request, strcmp(r->file->cluster, link->cluster) == 0);
-        bool omits_tablespaces = job->omits_tablespaces && job->link.level >= REGION_LEVEL;
-        bool has_origins = r->file->level >= BACKUP_ORIGINS_LEVEL && find_run(r, BACKUP_ORIGINS, 0);
-        buf_put_u8(request, (job->omits_settings ? 0 : RESTORE_WITH_SETTINGS) |
-                                (job->accepts_loss ? 0 : RESTORE_REFUSES_LOSS) |
-                                (has_origins ? RESTORE_WITH_ORIGINS : 0) |
-                                (omits_tablespaces ? RESTORE_WITHOUT_TABLESPACES : 0));
-        buf_put_le64(request, r->moment);
-    }
+    struct buf *request = backup_link_request(link, RESTORE_ASK_PLAN);
+    buf_put_u8(request, job->scope);
+    buf_put_u8(request, strcmp(r->file->cluster, link->cluster) == 0);
+    bool has_origins =
+        r->file->level >= BACKUP_FIRST_WITH_ORIGINS && find_run(r, BACKUP_ORIGINS, 0);
+    buf_put_u8(request, (job->omits_settings ? 0 : RESTORE_WITH_SETTINGS) |
+                            (job->accepts_loss ? 0 : RESTORE_REFUSES_LOSS) |
+                            (has_origins ? RESTORE_WITH_ORIGINS : 0) |
+                            (job->omits_tablespaces ? RESTORE_WITHOUT_TABLESPACES : 0));
+    buf_put_le64(request, r->moment);
     for (int i = 0; i < 4; i++)
         buf_put_sized(request, names[i], strlen(names[i]));
     buf_put(request, job->further_tables.data, job->further_tables.len);
@@ -138,7 +135,7 @@ int restore_send_plan(struct restoring *r, struct err *err)
     if (ask_plan(r, link, err))
         return err->code;
     struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
-    const uint8_t *notes = link->level >= KV_LEVEL_LIVE_DATA ? buf_take_sized(&in, &len) : NULL;
+    const uint8_t *notes = buf_take_sized(&in, &len);
     buf_reset(&r->notes);
     buf_put(&r->notes, notes, notes ? len : 0);
     buf_reset(&r->tables);
@@ -194,7 +191,7 @@ static size_t choose_stream_count(const struct restoring *r)
 static bool is_shared(const struct restoring *r, const struct shard_queue *q)
 {
     size_t stream_count = choose_stream_count(r);
-    if (q->is_finished || q->table.n_shards >= stream_count || r->job->link.level < KV_RANGE_LEVEL)
+    if (q->is_finished || q->table.n_shards >= stream_count)
         return false;
     uint64_t count = count_versions(r, q->table.storage, q->shard);
     return count >= SMALL_VERSIONS && count * stream_count > r->bar.total;
@@ -523,8 +520,7 @@ int restore_send_staged(struct restoring *r, struct err *err)
             all.is_finished ? count_versions(r, all.table.storage, all.shard) : all.saved_count;
     }
     queue.accepts_blocks = buf_take_u8(&all.positions);
-    if (r->job->link.level >= KV_RANGE_LEVEL)
-        queue.checkpoint_us = buf_take_le32(&all.positions) * UINT64_C(1000);
+    queue.checkpoint_us = buf_take_le32(&all.positions) * UINT64_C(1000);
     if (all.positions.bad)
         return backup_link_fail_answer(err);
     if (report(r, &r->job->link, false, &is_paused, err) || open_streams(r, shard_count, err) ||

@@ -24,7 +24,7 @@ enum { REQUEST_BYTES = 512 * 1024, SILENT_FAILURES_MAX = 2 };
 struct work {
     uint64_t storage;
     uint16_t shard_count, first_shard;
-    uint8_t kind; /* An enum standby_work. */
+    enum standby_work kind;
 };
 
 struct follower {

@@ -23,7 +23,7 @@ static int ask_state(struct standby_takeover *t, struct err *err)
 
 static int report_successor(struct standby_takeover *t, const char *successor, struct err *err)
 {
-    if (t->link->level < ONE_WRITER_LEVEL || strcmp(successor, t->state.successor) == 0)
+    if (strcmp(successor, t->state.successor) == 0)
         return 0;
     buf_put_sized(backup_link_request(t->link, STANDBY_ASK_SUCCESSOR), successor,
                   strlen(successor));
@@ -110,7 +110,7 @@ int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum st
                              struct err *err)
 {
     if (aim == STANDBY_AIM_FILES)
-        return t->link->level >= ONE_WRITER_LEVEL ? look_for_successor(t, err) : 0;
+        return look_for_successor(t, err);
     if (ask_state(t, err))
         return err->code;
     if (!is_pending(t, hurry))

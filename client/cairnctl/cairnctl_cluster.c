@@ -364,14 +364,9 @@ struct votes {
 
 static struct votes count_votes(const struct ctl_cluster *c)
 {
-    /* Earlier releases do not report which nodes vote. */
-    bool is_reported = false;
-    for (int i = 0; i < c->n_nodes; i++)
-        is_reported |= c->nodes[i].votes;
-
     struct votes votes = {0};
     for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
-        if (is_reported && !node->votes)
+        if (!node->votes)
             continue;
         votes.all++;
         votes.alive += node->alive;

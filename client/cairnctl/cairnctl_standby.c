@@ -85,9 +85,6 @@ static int ask_once(struct contact *c, uint8_t request, const struct buf *argume
     if (!link->conn && backup_link_connect(link, &c->err))
         return c->err.code;
     c->has_answered = true;
-    if (link->level < CLUSTER_ROLE_LEVEL && request != STANDBY_ASK_FOLLOW)
-        return err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "the cluster is not a standby");
     buf_put(backup_link_request(link, request), arguments->data, arguments->len);
     if (backup_link_ask(link, &c->err))
         return c->err.code;
@@ -444,8 +441,6 @@ static int take_over(struct contact *c, const struct ctl_promotion *how, hlc_tim
     if (how->detaches || !standby_state_is_promotable(state, until))
         return 0;
 
-    if (how->is_immediate && c->link.level < ONE_WRITER_LEVEL)
-        return 0;
     if (how->is_immediate) /* No file is that old, so none is applied. */
         return catch_up(c, hlc_make(1, 0), STANDBY_AIM_MARKER);
     return catch_up(c, until, until == HLC_MAX ? STANDBY_AIM_FINAL_FILE : STANDBY_AIM_EXPIRY);
@@ -469,10 +464,8 @@ static int ask_promote(struct contact *c, hlc_time until, const struct ctl_promo
     struct buf arguments = {0};
     uint64_t promoted_generation = c->state.generation + c->state.is_standby;
     buf_put_le64(&arguments, until);
-    if (c->link.level >= ONE_WRITER_LEVEL) {
-        buf_put_u8(&arguments, how->detaches);
-        buf_put_u8(&arguments, how->adopts_streams);
-    }
+    buf_put_u8(&arguments, how->detaches);
+    buf_put_u8(&arguments, how->adopts_streams);
 
     int rc = ask(c, STANDBY_ASK_PROMOTE, &arguments);
     struct err failure = c->err;
@@ -548,9 +541,6 @@ static int promote(struct contact *c, const struct ctl_promotion *how, bool acce
         return err_hint(&c->err, "Choose what to apply first: --now for nothing, --as-of TIME, "
                                  "or --as-of latest for everything.");
     }
-    if (how->detaches && c->link.level < ONE_WRITER_LEVEL)
-        return err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "cannot detach the standby until its upgrade is finalized");
 
     if (is_new && take_over(c, how, until))
         return c->err.code;

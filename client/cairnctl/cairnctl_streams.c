@@ -24,9 +24,9 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
     return ctl_sql_connect(c->cluster, c->nodes[at], NULL);
 }
 
-/* Appends the response to `answer`. Clears *is_supported if the cluster is too old to be asked. */
+/* Appends the response to `answer`. */
 static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct buf_reader arguments,
-                    struct buf *answer, bool *is_supported, struct err *err)
+                    struct buf *answer, struct err *err)
 {
     struct contact c = {.cluster = cluster};
     struct backup_link link = {
@@ -39,8 +39,7 @@ static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct b
     }
 
     int rc = backup_link_connect(&link, err);
-    *is_supported = !rc && link.level >= STREAM_HANDOVER_LEVEL;
-    if (*is_supported) {
+    if (!rc) {
         buf_put(backup_link_request(&link, request), arguments.at, buf_reader_left(&arguments));
         rc = backup_link_ask(&link, err);
         if (!rc && answer)
@@ -58,13 +57,12 @@ static int carry_once(const struct ctl_role *old, const struct ctl_role *new,
                       struct ctl_carried_slots *carried, struct err *err)
 {
     struct buf answer = {0};
-    int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer,
-                      &carried->has_streams, err);
+    int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer, err);
     struct buf_reader in = buf_reader_of(buf_text(&answer), answer.len);
     struct buf_reader streams = backup_list_take(&in);
-    if (!rc && carried->has_streams && new)
-        rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, &carried->has_streams,
-                      err);
+    if (!rc && new)
+        rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, err);
+    carried->has_streams = !rc;
     if (!rc && !in.bad)
         buf_put(&carried->names, in.at, buf_reader_left(&in));
     buf_done(&answer);

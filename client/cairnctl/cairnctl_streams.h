@@ -13,8 +13,7 @@ struct ctl_carried_slots {
     struct buf names; /* Each is sized. */
 };
 
-/* Passes the streams that can continue to the standby, between the handover and the promotion. It
- * passes none unless both clusters have STREAM_HANDOVER_LEVEL. */
+/* Passes the streams that can continue to the standby, between the handover and the promotion. */
 enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_role *new,
                                 struct ctl_carried_slots *carried);
 /* Adds the streams that a switchover would not carry at this moment. It changes nothing. */

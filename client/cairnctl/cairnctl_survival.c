@@ -64,8 +64,7 @@ static int find_margin(const struct ctl_cluster *c, struct loss loss, uint32_t *
         voters += node->votes;
         up += node->votes && serves[node - c->nodes];
     }
-    /* Earlier releases do not report which nodes vote. There, all nodes with replicas do. */
-    int margin = voters ? up - (voters / 2 + 1) : CTL_REPLICAS_MAX;
+    int margin = up - (voters / 2 + 1);
     *group = 0;
     for (const struct ctl_group *g = c->groups; g < c->groups + c->n_groups; g++) {
         int spare = -(g->n_replicas / 2 + 1);

@@ -109,19 +109,11 @@ int migrate_additions_refuse(const struct migrate *m, const char *name, struct e
                     m->is_reverse ? "stay on Cairn" : "start again");
 }
 
-/* Release 0.12 stored only a hash of the whole schema, and releases before 0.16 stored no undo.
- * Privileges are listed so that a grantor still has its own while its grants are undone. */
+/* An import that began before release 0.16 has stored no undo. Privileges are listed so that a
+ * grantor still has its own while its grants are undone. */
 static int read_known(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
-    if (migrate_sql_run(s, err,
-                        "SELECT to_regclass('cairn_import.objects') IS NULL, schema_hash"
-                        " FROM cairn_import.state"))
-        return err->code;
-    if (migrate_sql_is_true(s, 0, 0) && (migrate_sql_number(s, 0, 1) == m->schema_hash
-                                             ? migrate_additions_record(m, err)
-                                             : migrate_additions_refuse(m, "an object", err)))
-        return err->code;
     if (migrate_sql_run(s, err,
                         "SELECT FROM pg_attribute WHERE attrelid = "
                         "'cairn_import.objects'::regclass AND attname = 'undo'") ||

@@ -3,7 +3,7 @@
 #define CAIRN_EXECUTOR_OP_JOIN_INT_H
 
 #include "executor/exec_int.h"
-#include "executor/op/join_table.h"
+#include "executor/op/join/join_table.h"
 #include "executor/spill.h"
 
 enum { LEFT = 0, RIGHT = 1 };

@@ -20,8 +20,8 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "executor/op/join/join_range.h"
 #include "executor/op/join_condition.h"
-#include "executor/op/join_range.h"
 #include "executor/parallel.h"
 #include "executor/parallel_spill.h"
 #include "executor/spill_int.h"

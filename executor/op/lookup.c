@@ -16,7 +16,7 @@
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/key_ranges.h"
-#include "executor/op/lookup_hash.h"
+#include "executor/op/join/lookup_hash.h"
 #include "executor/op/short_batch.h"
 #include "executor/parallel.h"
 #include "executor/rows/key_sort.h"

@@ -123,8 +123,8 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
         if (has_locked_other_row && release_since(&l->x->env, lock_seq, err))
             return err->code;
 
-        /* Before FOLLOW_KEY_LEVEL, only the lock reports a move. One to the same key is a move to
-         * another partition (target_remove). */
+        /* If the trace has missed a move, the lock still reports it. One to the same key is a move
+ * to another partition (target_remove). */
         if (row.result == KV_ROW_OK && result == KV_ROW_MOVED) {
             row.has_left_partition = view_equal(&where.u.bytes, &row.key);
             row.key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);

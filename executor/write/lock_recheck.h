@@ -12,7 +12,7 @@
 #include "planner/plan/plan_write.h"
 
 /* How a locking clause treats the rows that a WITH query of its statement has updated. */
-enum relock_with_writes { WITH_WRITES_NONE, WITH_WRITES_SKIPPED, WITH_WRITES_RETURNED };
+enum relock_with_writes : uint8_t { WITH_WRITES_NONE, WITH_WRITES_SKIPPED, WITH_WRITES_RETURNED };
 
 struct relock {
     struct exec *x;
@@ -33,7 +33,7 @@ struct relock {
     bool has_locked_input;
     bool is_locking_clause; /* The locks are those of FOR UPDATE or a similar clause. */
     bool is_sorted;         /* The rows must be waited for in their order (transactions.md, W7). */
-    uint8_t with_writes;    /* An enum relock_with_writes. */
+    enum relock_with_writes with_writes;
 };
 
 struct relock_step {

@@ -6,7 +6,7 @@
  *     +----------+----------+--------------+--------------------------------+
  *
  * A corner has `count` little-endian doubles. The corners are stored as they were given, so either
- * may hold the lower bound of a dimension. The format belongs to cluster version 13.
+ * may hold the lower bound of a dimension.
  */
 #ifndef CAIRN_EXTENSIONS_CUBE_CUBE_H
 #define CAIRN_EXTENSIONS_CUBE_CUBE_H

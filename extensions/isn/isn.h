@@ -2,7 +2,7 @@
  *
  * All eight types store the same 64-bit integer as PostgreSQL does. It is twice the EAN-13 number,
  * whose check digit is always correct, plus 1 if the number is marked as invalid. Values of
- * different types therefore compare and hash as integers. The format belongs to cluster version 14.
+ * different types therefore compare and hash as integers.
  */
 #ifndef CAIRN_EXTENSIONS_ISN_ISN_H
 #define CAIRN_EXTENSIONS_ISN_ISN_H

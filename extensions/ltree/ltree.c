@@ -138,8 +138,7 @@ static int read_path(const struct type_module_input *in, struct datum *out, stru
     compute_copy(bytes, in->text, in->len);
     ltree_swap_hyphens(bytes, in->len);
     stored.text = (const char *)bytes;
-    if ((!input_rules_accept_new_forms(in->env) || in->env->has_older_nodes) &&
-        check_labels_15(&stored, err))
+    if (!input_rules_accept_new_forms(in->env) && check_labels_15(&stored, err))
         return err->code;
     if (in->type == TYPE_LTREE ? check_ltree(&stored, err) : check_lquery(&stored, err))
         return err->code;

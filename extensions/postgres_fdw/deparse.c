@@ -430,6 +430,16 @@ static bool is_comparison(const char *name)
     return is_listed(name, names) || is_ordering(name);
 }
 
+/* Returns true if the remote server's collation cannot change the operator's result. */
+static bool is_collation_safe(const struct expr *e, const struct oper_info *oper)
+{
+    const struct expr *left = e->args[0], *right = e->args[e->n_args - 1];
+    bool is_plain = kind_of(left->type) == PLAIN && kind_of(right->type) == PLAIN;
+    bool is_match = e->op == EXPR_FUNC && classifies_letters(oper->name) &&
+                    kind_of(left->type) == STRING && has_default_collation(e);
+    return is_plain || is_match || ignores_collation(oper->name);
+}
+
 /* The binder has wrapped every comparison of strings that is not bytewise in a call, which is
  * never sent. */
 static bool write_operator(struct writer *w, const struct expr *e)
@@ -438,15 +448,12 @@ static bool write_operator(struct writer *w, const struct expr *e)
     if (!oper || oper->func != e->func || !is_immutable(e->func) ||
         e->n_args != (oper->left ? 2U : 1U) || (e->op == EXPR_FUNC && e->sub))
         return false;
+
     struct expr *left = e->args[0], *right = e->args[e->n_args - 1];
     if (is_bytewise(e, oper))
         return write_bytes(w, left) && put(w, " ") && put(w, oper->name) && put(w, " ") &&
                write_bytes(w, right);
-
-    bool is_plain = kind_of(left->type) == PLAIN && kind_of(right->type) == PLAIN;
-    bool is_match = e->op == EXPR_FUNC && classifies_letters(oper->name) &&
-                    kind_of(left->type) == STRING && has_default_collation(e);
-    if (!is_plain && !is_match && !ignores_collation(oper->name))
+    if (!is_collation_safe(e, oper))
         return false;
 
     bool compares = is_comparison(oper->name);

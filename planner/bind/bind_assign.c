@@ -237,10 +237,8 @@ static int assign_key(struct binder *b, const struct assignment *a, const struct
                       struct expr *old, struct expr **out, struct err *err)
 {
     const struct ast_node *key = ast_to(a_indices, step->list->items[step->first])->upper;
-    const struct type_env env = {.has_older_nodes = b->opt->has_older_nodes};
     struct expr *args[3] = {old};
-    if (type_env_check_upgraded(&env, "assignment to a text subscript", err) ||
-        bind_expr(b, a->scope, key, &args[2], err) ||
+    if (bind_expr(b, a->scope, key, &args[2], err) ||
         coerce_to(b, args[2], TYPE_TEXT, -1, COERCE_ASSIGNMENT, &args[2], err) ||
         make_part(b, a, step, old, &args[1], err))
         return err->code;

@@ -744,15 +744,9 @@ static bool is_type_io(const struct resolved *r)
 }
 
 /* Removes the conversion of a call's argument to record, so that the function sees the type of a
- * NULL row. The call then no longer equals the same call in an index, whose result differs. */
-static void expose_row_type(const struct binder *b, const struct scope *s, struct expr *call)
+ * NULL row. */
+static void expose_row_type(struct expr *call)
 {
-    bool is_definition = s->clause == CLAUSE_CHECK || s->clause == CLAUSE_INDEX ||
-                         s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED;
-    /* The server's own statements validate the checks of domains. */
-    if (is_definition || b->view->is_trusted || bind_must_keep_results(b))
-        return;
-
     struct expr *row = call->args[0];
     while (row->op == EXPR_RELABEL && row->type == TYPE_RECORD)
         row = row->args[0];
@@ -812,7 +806,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         (*out)->form = EXPR_FORM_SQL_SYNTAX;
     bool takes_row = func->n_args == 1 && func->args[0] == TYPE_RECORD;
     if (takes_row && !(func->flags & FUNC_STRICT))
-        expose_row_type(b, s, *out);
+        expose_row_type(*out);
     return func->traits & TRAIT_POPULATES ? check_populated(b, out, err) : 0;
 }
 

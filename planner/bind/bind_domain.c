@@ -66,29 +66,6 @@ uint32_t bind_domain_value_collation(const struct catalog_view *view,
     return parent ? parent->type->base.collation : 0;
 }
 
-/* Returns the collation of VALUE in a check of `owner`, which is `shown` or one of its bases. Other
- * databases than those with c_letters keep the one under which their values have been checked. */
-static uint32_t collation_of_value(const struct binder *b, const struct cat_object *shown,
-                                   const struct cat_object *owner)
-{
-    if (!b->has_weak_c)
-        return shown->type->base.collation;
-    return bind_domain_value_collation(b->view, collate_has_c_letters(b) ? owner : shown);
-}
-
-/* Stored values have passed the check, so the routines that it calls must keep their results. */
-static bool keep_routine_results(const struct expr *e, void *arena, bool *stop)
-{
-    struct routine_call call;
-    if (e->op != EXPR_FUNC || !routine_call_of(e, arena, &call))
-        return true;
-
-    call.keeps_results = true;
-    struct datum bytes = routine_call_encode(&call, arena);
-    e->args[0] = expr_const(arena, TYPE_BYTEA, -1, &bytes);
-    return true;
-}
-
 static int add_check(struct binder *b, struct tests *t, const struct cat_object *owner,
                      const struct cat_constraint *c, struct err *err)
 {
@@ -101,13 +78,12 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_object 
     if (rc)
         return rc;
     const char *casts = bind_enter_stored(b, NULL);
-    uint32_t collation = collation_of_value(b, t->shown, owner);
+    uint32_t collation = bind_domain_value_collation(b->view, owner);
     rc = bind_domain_check(b, tree, collate_declared(b, t->value, collation), &passes, err);
     bind_leave_stored(b, casts);
     if (rc)
         return rc;
 
-    expr_walk(passes, keep_routine_results, b->arena);
     add_test(b, t, make_test(b, passes, t->shown, c->name));
     return 0;
 }

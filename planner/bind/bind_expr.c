@@ -484,7 +484,7 @@ static int bind_array_as(struct binder *b, struct scope *s, const struct ast_arr
     return 0;
 }
 
-static bool is_polymorphic_container(uint32_t type)
+bool bind_is_polymorphic_container(uint32_t type)
 {
     return type == TYPE_ANYARRAY || type == TYPE_ANYRANGE || type == TYPE_ANYMULTIRANGE ||
            type == TYPE_ANYCOMPATIBLEARRAY || type == TYPE_ANYCOMPATIBLERANGE ||
@@ -511,9 +511,8 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
     rc = bind_expr(b, s, c->arg, &arg, err);
     if (rc)
         return rc;
-    /* A view that an earlier version stored has a text column for such a null. */
-    if (arg->type == TYPE_UNKNOWN && arg->op == EXPR_CONST && arg->value.null && !b->view_depth &&
-        is_polymorphic_container(type))
+    if (arg->type == TYPE_UNKNOWN && arg->op == EXPR_CONST && arg->value.null &&
+        bind_is_polymorphic_container(type))
         arg = expr_const_null(b->arena, type, -1);
     if (arg->type != type && arg->type != TYPE_UNKNOWN)
         arg->position = (int32_t)c->node.at + 1;

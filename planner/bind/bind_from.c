@@ -414,8 +414,7 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
     *out = show_function(b, q, n_outs ? NULL : e, alias);
     if (apply_domains(b, f->column_defs ? f->column_defs : item->column_defs, q->targets, err))
         return err->code;
-    bool is_older = variables_are_older(b->opt->variables, b->view_depth);
-    for (uint32_t i = 0; !is_older && i < q->n_targets; i++)
+    for (uint32_t i = 0; i < q->n_targets; i++)
         if (collate_expr(b, q->targets[i].expr, err))
             return err->code;
     return bind_table_alias(b, *out, f->alias, err);

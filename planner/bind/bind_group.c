@@ -315,9 +315,6 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
     }
     if (bind_stores(b) && !rel->object->relation->system)
         bind_use(b, pk->oid, 0); /* pg_dump makes the view after the key */
-    else if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "grouping by the key of",
-                           rel->object->name);
     return true;
 }
 

@@ -218,7 +218,7 @@ int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struc
         return rc;
     const char *name = negated ? "<>" : "=";
     bool may_be_users = has_user_defined_operator(b, name, items, n);
-    if (may_be_users && !bind_must_keep_results(b) && unify_items(b, items, n, err))
+    if (may_be_users && unify_items(b, items, n, err))
         return err->code;
     if (may_be_users && has_user_defined_operator(b, name, items, n))
         return in_one_by_one(b, e, items, n, out, err);

@@ -32,7 +32,6 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .check_domain = bind_domain_constraints};
     struct database_locale locale = database_locale_of(b->view);
     b->collates = b->has_locale = locale.rules.order || locale.rules.letters;
-    b->has_weak_c = b->has_locale || locale.c_letters;
     if (options->variables)
         bind_enter_body(b);
     b->n_params = b->cap_params = options->n_param_types;

@@ -100,11 +100,9 @@ static struct planner_variables *describe_params(struct binder *b, const struct 
         return all;
     const struct cat_function *f = catalog_view_object(b->view, call.oid)->function;
     all->routine_owner = catalog_view_object(b->view, call.oid)->owner;
-    all->is_of_older_routine = !f->has_full_types;
-    all->keeps_results = f->volatility == 'i' || call.keeps_results;
     all->is_of_standard_body = f->sql_body;
     all->stored_casts = stored_tree_body_casts(f);
-    all->n = all->is_of_older_routine ? 0 : call.n_params;
+    all->n = call.n_params;
     all->items = arena_array(b->arena, struct planner_variable, all->n + 1);
     for (uint32_t i = 0; i < all->n; i++) {
         all->items[i].param = i;
@@ -211,7 +209,8 @@ static void spread_collation(struct binder *b, struct expr *e)
     if (!b->collates || !routine_call_of(e, b->arena, &call))
         return;
 
-    bool is_fixed = collate_is_fixed_in_body(b, catalog_view_object(b->view, call.oid)->function);
+    /* The parameters of a standard SQL body ignore the collation of the call. */
+    bool is_fixed = catalog_view_object(b->view, call.oid)->function->sql_body;
     for (uint32_t i = 1; i < e->n_args; i++) {
         const struct cat_object *domain =
             is_fixed && i <= call.n_params ? catalog_domain(b->view, call.types[i - 1]) : NULL;
@@ -230,7 +229,7 @@ static struct collate_state merge_arguments(struct binder *b, const struct expr 
         (void)!collate_merge(b, &common, call->args[i], &seen_before);
     for (uint32_t i = 1; common.derivation == COLLATE_NONE && i < call->n_args; i++)
         if (call->args[i]->collation == COLLATION_DEFAULT)
-            return collate_from_default(b, call->type);
+            return collate_from_default(call->type);
     return common;
 }
 
@@ -273,7 +272,7 @@ static struct expr *give_collation(struct binder *b, struct expr *body, struct c
      * omitted where possible, because an index does not provide the order of such a clause. */
     body = is_natural ? expr_clone(b->arena, body) : collate_add_clause(b, body, collation);
     collate_set_state(body, result);
-    collate_imply_own(b, body);
+    collate_imply_own(body);
     return body;
 }
 
@@ -328,8 +327,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
 
-    /* In older databases, indexes may rely on a result that has the collation of the body. */
-    bool inherits = collate_of_type((*call)->type) && collate_has_c_letters(b);
+    bool inherits = collate_of_type((*call)->type);
     struct collate_state result = inherits ? merge_arguments(b, *call) : (struct collate_state){0};
     /* Only a real call can have a collation that is in conflict. */
     if (result.derivation > COLLATE_NONE && !result.oid)
@@ -341,13 +339,13 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     spread_collation(b, *call);
     if (expr_rewrite(b->arena, body, put_argument, *call, &body, err))
         return err->code;
-    /* The body may need a waiver (collate_is_waived), which only a real call gets. */
+    /* A real call fails only if it is reached. */
     struct err refused;
     if (collate_expr(b, body, &refused))
         return 0;
     bool differs =
         result.derivation > COLLATE_NONE || body->collation != collate_of_type(body->type);
-    is_natural |= collate_is_yielding(b, result) && body->collation == result.oid;
+    is_natural |= collate_is_yielding(result) && body->collation == result.oid;
     if (inherits && differs)
         body = give_collation(b, body, result, is_natural);
     *call = bind_as_base(b, body);

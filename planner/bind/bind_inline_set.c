@@ -82,8 +82,8 @@ static bool find_call(struct inlining *in)
     in->arguments = e->args + 1;
     in->argument_count = e->n_args - 1;
     const struct cat_function *f = in->function->function;
-    bool is_plain = is_inlinable(f, &call, e) && f->has_full_types && !f->sql_body &&
-                    strlen(f->source) <= SOURCE_BYTES_MAX;
+    bool is_plain =
+        is_inlinable(f, &call, e) && !f->sql_body && strlen(f->source) <= SOURCE_BYTES_MAX;
     for (uint32_t i = 0; i < call.n_params; i++)
         is_plain &= !catalog_domain(b->view, call.types[i]);
     for (uint32_t i = 0; i < in->argument_count; i++)
@@ -140,7 +140,6 @@ static struct planner_variables name_arguments(const struct inlining *in, struct
         .items = arena_array(arena, struct planner_variable, 3 * in->argument_count + 1),
         .prefer_column = true,
         .routine_owner = in->function->owner,
-        .keeps_results = in->function->function->volatility == 'i' || bind_must_keep_results(in->b),
         .arguments = in->arguments};
     struct ast_node **numbered = arena_array(arena, struct ast_node *, in->argument_count + 1);
     const struct cat_param *param = in->function->function->params;

@@ -195,8 +195,6 @@ static int read_call(struct binder *b, const struct ast_range_function *f, struc
             continue;
         out->set = known[i].set;
         out->arg = call->args->items[known[i].populate];
-        if (item->column_defs && bind_stores(b) && b->opt->newest)
-            bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "ROWS FROM with", name);
         if (ast_count(definitions) && known[i].populate && !is_null(call->args->items[0]))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "%s of a row with a column definition list is not supported", name);

@@ -64,8 +64,6 @@ static int open_view(struct merge_state *m, const struct ast_range_var *rv, stru
                                                           : "delete from";
         seen |= 1U << action;
     }
-    if (bind_stores(m->b) && m->b->opt->newest)
-        bind_version_raise(m->b->opt->newest, KV_LEVEL_LIVE_DATA, "MERGE into", "a view");
     bind_access_target(m->target, "merge into");
     if (write_view_open_merge(m->b, rv, verbs, count, &m->target, err))
         return err->code;
@@ -365,8 +363,6 @@ int bind_merge(struct binder *b, struct scope *parent, const struct ast_merge_st
     q->merge->chosen = make_chosen(b);
     for (uint32_t i = 0; i < m.n; i++)
         q->merge->has_by_source |= m.whens[i]->by_source;
-    if (parent && bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "MERGE in", "WITH");
     int rc = stmt->with ? bind_with(b, &m.both, stmt->with, err) : 0;
     if (rc == 0)
         rc = check_reachable(&m, err);

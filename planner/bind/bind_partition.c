@@ -109,10 +109,10 @@ static int bind_over(struct binder *b, struct rel *as, const char *bound, struct
 
 /* A partition's condition compares a computed name with literals, whose collation "C" wins over the
  * default one unless the stored key states that. Pruning must assume the same order. */
-static void match_condition_order(const struct binder *b, struct expr *part)
+static void match_condition_order(struct expr *part)
 {
     if (part->op != EXPR_COLUMN && collate_of_type(part->type) == COLLATION_C &&
-        collate_is_yielding(b, (struct collate_state){part->collation, part->derivation}))
+        collate_is_yielding((struct collate_state){part->collation, part->derivation}))
         collate_set_state(part, (struct collate_state){COLLATION_C, COLLATE_WEAK});
 }
 
@@ -124,7 +124,7 @@ int bind_partition_key(struct binder *b, const struct rel *rel, const struct cat
     for (uint32_t i = 0; i < partition_count(key); i++) {
         if (bind_over(b, as, partition_item(key, i), &parts[i], err))
             return err->code;
-        match_condition_order(b, parts[i]);
+        match_condition_order(parts[i]);
     }
     return 0;
 }

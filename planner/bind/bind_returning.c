@@ -186,8 +186,6 @@ static int define_row(struct binder *b, struct query *q, enum returned_row which
     for (uint32_t i = 0; i < row->n_visible; i++)
         values[i].expr = rel_column_expr(b, shown, i);
     complete_values(b, row, base, values);
-    if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "RETURNING", default_names[which]);
     return 0;
 }
 

@@ -101,7 +101,7 @@ static uint32_t resolve_type(const struct binder *b, const struct stored_func *f
 {
     const struct func_info *info = &func->info;
     uint32_t base = resolve_polymorphic(info->args, args, info->n_args, declared), common = 0;
-    if (!is_any_element(declared) || !func->object->function->has_full_types)
+    if (!is_any_element(declared))
         return base;
     for (uint32_t i = 0; i < info->n_args; i++) {
         if (!routine_type_is_polymorphic(info->args[i]) ||
@@ -138,11 +138,8 @@ static int encode_call(struct binder *b, struct routine_call *call, struct expr 
             return err->code;
 
     const struct cat_function *f = catalog_view_object(b->view, call->oid)->function;
-    bool has_collation = f->has_full_types && common.derivation > COLLATE_NONE;
-    call->collation = has_collation && !collate_is_fixed_in_body(b, f) ? common.oid : 0;
-    /* The server's own statements validate the checks of domains. */
-    call->keeps_results =
-        f->volatility != 'i' && (bind_must_keep_results(b) || b->view->is_trusted);
+    /* The parameters of a standard body ignore the collation of the call, as in PostgreSQL. */
+    call->collation = common.derivation > COLLATE_NONE && !f->sql_body ? common.oid : 0;
     struct datum bytes = routine_call_encode(call, b->arena);
     e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     return 0;

@@ -167,6 +167,10 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
             rc = bind_expr(b, s, item->val, &t.expr, err);
             if (rc == 0)
                 bind_xmin_output(b, s, refused_count, &t.expr);
+            /* An old view can have a text column for an output such as NULL::anyarray. */
+            if (rc == 0 && b->view_depth && t.expr->op == EXPR_CONST && t.expr->value.null &&
+                bind_is_polymorphic_container(t.expr->type))
+                t.expr = expr_const_null(b->arena, TYPE_UNKNOWN, -1);
             if (rc == 0 && !s->keep_unknown)
                 rc = coerce_unknown_text(b, t.expr, &t.expr, err);
             /* A field may be stored as the column that it was made of. */

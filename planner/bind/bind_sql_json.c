@@ -382,9 +382,6 @@ int bind_sql_json_call(struct binder *b, struct scope *s, const struct ast_func_
     b->unresolved = NULL;
     if (rc)
         return err->position ? rc : bind_error(b, &call->node, err);
-    if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "function",
-                           sql_json_title(function));
     if (b->trace)
         show_defaults(b, (struct ast_func_call *)call, (*out)->type);
     return 0;

@@ -154,9 +154,29 @@ static int bind_column(struct binder *b, struct scope *s, const struct ast_node 
     return 0;
 }
 
+/* An expression of a table is evaluated on one row, without a plan that could run a subquery. */
+static int check_allowed(struct binder *b, const struct scope *s, const struct ast_node *at,
+                         struct err *err)
+{
+    static const char *const names[] = {[CLAUSE_CHECK] = "check constraint",
+                                        [CLAUSE_DEFAULT] = "DEFAULT expression",
+                                        [CLAUSE_INDEX] = "index expression",
+                                        [CLAUSE_STATISTICS] = "statistics expression",
+                                        [CLAUSE_PREDICATE] = "index predicate",
+                                        [CLAUSE_GENERATED] = "column generation expression"};
+    if (s->clause >= sizeof names / sizeof *names || !names[s->clause])
+        return 0;
+
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in %s", names[s->clause]);
+    return bind_error(b, at, err);
+}
+
 int bind_sub_row(struct binder *b, struct scope *s, const struct ast_node *query,
                  struct expr ***columns, uint32_t *n, struct err *err)
 {
+    if (check_allowed(b, s, query, err))
+        return err->code;
+
     struct expr *first = NULL;
     int rc = bind_column(b, s, query, 0, &first, n, err);
     if (rc || !first)
@@ -428,18 +448,9 @@ void bind_unite_target(struct binder *b, const struct query *q, const struct exp
 int bind_sub_link(struct binder *b, struct scope *s, const struct ast_sub_link *link,
                   struct expr **out, struct err *err)
 {
-    if (s->clause == CLAUSE_CHECK || s->clause == CLAUSE_DEFAULT || s->clause == CLAUSE_INDEX ||
-        s->clause == CLAUSE_PREDICATE || s->clause == CLAUSE_GENERATED ||
-        s->clause == CLAUSE_STATISTICS) {
-        static const char *const names[] = {[CLAUSE_CHECK] = "check constraint",
-                                            [CLAUSE_DEFAULT] = "DEFAULT expression",
-                                            [CLAUSE_INDEX] = "index expression",
-                                            [CLAUSE_STATISTICS] = "statistics expression",
-                                            [CLAUSE_PREDICATE] = "index predicate",
-                                            [CLAUSE_GENERATED] = "column generation expression"};
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in %s", names[s->clause]);
-        return bind_error(b, &link->node, err);
-    }
+    if (check_allowed(b, s, &link->node, err))
+        return err->code;
+
     struct bind_nesting outside = bind_nesting_enter(&b->nesting);
     int rc = link->kind == AST_SUB_ANY || link->kind == AST_SUB_ALL
                  ? bind_quantified(b, s, link, out, err)

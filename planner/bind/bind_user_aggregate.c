@@ -52,9 +52,7 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
         b->view, resolve_polymorphic(aggregate->info.args, args, n, f->state_type), NULL);
     for (uint32_t i = 0; i < n; i++)
         call.types[i + 1] = args[i]->type;
-    struct collate_state common = {0};
-    if (f->has_full_types && !bind_must_keep_results(b))
-        common = find_collation(b, args, n);
+    struct collate_state common = find_collation(b, args, n);
     call.collation = common.oid;
     if (bind_stores(b))
         bind_pin_routine(b, aggregate, written);
@@ -82,6 +80,6 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
     if (call.collation && collate_expr(b, fold, err))
         return err->code;
     *out = call.collation ? collate_declared(b, fold, call.collation) : fold;
-    collate_keep_strength(b, *out, common);
+    collate_keep_strength(*out, common);
     return 0;
 }

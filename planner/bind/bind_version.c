@@ -53,9 +53,6 @@ void bind_version_use_cast(const struct binder *b, uint32_t from, uint32_t to)
 {
     if (!is_recording(b) || from == to)
         return;
-    if (from == TYPE_VOID || to == TYPE_VOID || from == TYPE_CSTRING || to == TYPE_CSTRING)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "a conversion of type",
-                           from == TYPE_VOID || to == TYPE_VOID ? "void" : "cstring");
     const struct cast_info *cast = cast_find(from, to);
     if (!cast)
         cast = cast_find(array_element_type(from), array_element_type(to));

@@ -56,7 +56,6 @@ struct binder {
     bool calls_stable;          /* PLAN_CALLS_STABLE */
     bool sets_generated;        /* The statement sets a generated column to DEFAULT. */
     bool shows_snapshot;        /* The statement calls pg_current_snapshot. */
-    bool has_weak_c;   /* The collation "C" of a name differs from the database's (COLLATE_WEAK). */
     bool has_locale;   /* The database has rules for order or case. */
     bool infers_index; /* The target of ON CONFLICT is being bound. */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
@@ -252,6 +251,7 @@ int coerce_common(struct binder *b, struct expr *const *exprs, uint32_t n, const
 int32_t coerce_common_typmod(struct expr *const *exprs, uint32_t n, uint32_t type);
 /* unknown -> text, where the final type of an output column is decided. */
 int coerce_unknown_text(struct binder *b, struct expr *e, struct expr **out, struct err *err);
+bool bind_is_polymorphic_container(uint32_t type);
 
 /* resolve.c: operators and functions */
 int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,

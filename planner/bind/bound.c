@@ -71,8 +71,8 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
         (type >= USER_TYPE_FIRST || extension_has(type)))
         name->names = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, type));
     type = schema_helper_find_type(name->names);
-    /* Older nodes do not know these names. A database that needs them has no older nodes. */
-    if (type && !schema_helper_has_collation(a->opt->view, name->names))
+    /* Only a domain with a collation of its own needs to keep its name. */
+    if (type && !schema_helper_has_collation(name->names))
         name->names = bound_type_name(a->arena, type)->names;
 }
 
@@ -150,12 +150,12 @@ static int put_oids(struct arena *arena, const struct stored_literal *literal, s
     return type_out(&type_env_stored, array_type_of(TYPE_OID), &value, text, err);
 }
 
-/* Returns true for the constants that cluster version 12 stores as names, and later ones as OIDs.
- * A copy keeps the form of its original, because partitions are matched by their texts. */
+/* Returns true for the constants that are stored as OIDs. A copy keeps the form of its original,
+ * which may be a name, because partitions are matched by their texts. */
 static bool gets_oids(const struct binder *b, const struct stored_literal *literal)
 {
     return bound_is_alias_type(literal->type) && literal->type != TYPE_REGCLASS &&
-           !search_class_of(literal->type) && !literal->is_copied && !b->opt->has_older_nodes;
+           !search_class_of(literal->type) && !literal->is_copied;
 }
 
 /* Returns true for a range of dates or times that another session could read differently. Other
@@ -402,9 +402,6 @@ static int check_whole_row(const struct binder *b, enum clause clause, struct er
     if (clause != CLAUSE_CHECK)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "a whole-row reference in an index or a partition key is not supported");
-    if (b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "a check constraint on",
-                           "a whole row");
     return 0;
 }
 

@@ -21,7 +21,7 @@ const char *bound_write_column(const struct binder *b, const struct cat_object *
                                const char *name)
 {
     const struct cat_column *column = name ? cat_column_named(target->relation, name) : NULL;
-    if (!column || b->opt->has_older_nodes)
+    if (!column)
         return name;
     return stored_name_of_target_column(b->arena, target->oid, column->attnum);
 }
@@ -79,7 +79,7 @@ static void mark_conflict(const struct binder *b, const struct cat_object *targe
 {
     mark_columns(b, target, clause->index_elems);
     mark_columns(b, target, clause->targets);
-    if (!clause->constraint || b->opt->has_older_nodes)
+    if (!clause->constraint)
         return;
     for (uint32_t i = 0; i < target->relation->n_constraints; i++) {
         const struct cat_constraint *key = &target->relation->constraints[i];

@@ -6,7 +6,7 @@
 
 /* Returns the column list of an INSERT that fills the first `count` columns of `target`. */
 struct ast_list *bound_write_columns(struct arena *arena, const struct rel *target, uint32_t count);
-/* Returns the marker of a target's column, or `name` itself below cluster version 13. */
+/* Returns the marker of a target's column, or `name` itself if the target has no such column. */
 const char *bound_write_column(const struct binder *b, const struct cat_object *target,
                                const char *name);
 /* Notes that the string node `name` selects a field of the row type `type`, so that a query is

@@ -178,8 +178,7 @@ bool coerce_find_user_cast(const struct binder *b, uint32_t from, uint32_t to,
 /* A text that lists a cast depends on the cast's function, and outlives the cast itself. */
 static void use_cast(struct binder *b, uint32_t from, uint32_t to, const struct cast_info *cast)
 {
-    if (bind_stores(b) && (!b->opt->has_older_nodes || !cast->oid ||
-                           cat_cast_is_listed(catalog_view_object(b->view, cast->oid))))
+    if (bind_stores(b))
         b->used_casts = stored_casts_add(
             b->arena, b->used_casts, &(struct stored_cast){from, to, cast->func, cast->context});
     else if (cast->oid)
@@ -218,23 +217,16 @@ static void use_named(struct binder *b, uint32_t oid)
 }
 
 /* A definition can be a copy of one that was written under version 18, so its constants may have
- * the new forms as soon as every node can read them. */
+ * the new forms. */
 static int parse_literal(struct binder *b, uint32_t type, int32_t typmod, const char *text,
                          size_t len, struct datum *out, struct err *err)
 {
     if (b->view_depth || b->casts)
         return type_in_stored(b->opt->env, type, typmod, text, len, b->arena, out, err);
     struct type_env env = b->opt->env ? *b->opt->env : type_env_default;
-    if (bind_stores(b) && !env.has_older_nodes && env.pg_version == PG_15)
+    if (bind_stores(b) && env.pg_version == PG_15)
         env.pg_version = INPUT_RULES_STORED;
-    int rc = type_in(&env, type, typmod, text, len, b->arena, out, err);
-    if (rc || !bind_stores(b) || !env.has_older_nodes || env.pg_version == PG_15)
-        return rc;
-    struct datum older;
-    env.pg_version = PG_15;
-    return type_in(&env, type, typmod, text, len, b->arena, &older, err)
-               ? type_env_check_upgraded(&env, "this form of a constant", err)
-               : 0;
+    return type_in(&env, type, typmod, text, len, b->arena, out, err);
 }
 
 static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,

@@ -34,8 +34,6 @@ struct expr *coerce_parent_row(struct binder *b, struct expr *row, uint32_t type
         for (uint32_t k = 0; k < own_count; k++)
             if (strcmp(own[k].name, fields[i].name) == 0)
                 fields[i] = own[k];
-    if (b->opt->newest)
-        bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "a cast to", "a parent's row type");
     unless_null->args[0] = bind_is_null(b, value, true);
     unless_null->args[1] = bind_named_row(b, type, fields, count);
     let->index = value->index = EXPR_LET_DOMAIN;

@@ -20,8 +20,7 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
     uint32_t oid, n = ast_count(clause->name);
     bool is_untyped = (*e)->type == TYPE_UNKNOWN && !b->view_depth && !b->casts &&
                       ((*e)->op == EXPR_CONST || (*e)->op == EXPR_PARAM) &&
-                      (!bind_stores(b) || (*e)->extra) &&
-                      !variables_are_older(b->opt->variables, 0);
+                      (!bind_stores(b) || (*e)->extra);
     if (!is_untyped && coerce_unknown_text(b, *e, e, err))
         return err->code;
     if (!is_untyped && !collate_of_type((*e)->type) && !b->view_depth && !b->bound_table) {
@@ -34,8 +33,6 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
         return bind_error(b, &clause->node, err);
     if (collation_is_stored(oid))
         bind_use(b, oid, 0);
-    if (collation_is_after_15(oid))
-        collate_require_version(b, KV_LEVEL_LIVE_DATA, oid);
     b->collates = true;
     if (collate_expr(b, *e, err))
         return err->code;
@@ -107,11 +104,11 @@ static struct collate_state find_result_state(const struct binder *b, const stru
     if (collate_of_type(e->type) != COLLATION_C)
         return in;
     if ((e->op == EXPR_RELABEL && e->index) || e->op == EXPR_CAST_ARRAY)
-        return collate_is_yielding(b, in) ? (struct collate_state){0} : in;
+        return collate_is_yielding(in) ? (struct collate_state){0} : in;
 
     for (uint32_t i = 0; in.derivation == COLLATE_NONE && i < e->n_args; i++)
         if (is_input(e, i) && e->args[i]->collation == COLLATION_DEFAULT)
-            return collate_from_default(b, e->type);
+            return collate_from_default(e->type);
     return in;
 }
 
@@ -119,7 +116,7 @@ static void derive_subquery(struct binder *b, struct expr *e)
 {
     const struct expr *value = ((const struct sub_link *)e->extra)->query->targets[0].expr;
     collate_declare(b, e, value->collation);
-    collate_keep_strength(b, e, (struct collate_state){value->collation, value->derivation});
+    collate_keep_strength(e, (struct collate_state){value->collation, value->derivation});
 }
 
 static int answer_collation_for(struct binder *b, struct expr *e, struct err *err)
@@ -170,14 +167,14 @@ static int derive(void *arg)
     if (e->agg && derive_child(w, e->agg->filter, w->let))
         return w->err->code;
     collate_set_state(e, find_result_state(w->b, e, in));
-    collate_imply_own(w->b, e);
+    collate_imply_own(e);
     if (e->op == EXPR_SUBQUERY && collate_of_type(e->type))
         derive_subquery(w->b, e);
     uint32_t declared = declared_collation(w->b, e);
     if (declared)
         collate_declare(w->b, e, declared);
     if (e->op == EXPR_RELABEL)
-        collate_keep_strength(w->b, e, (struct collate_state){declared, COLLATE_IMPLICIT});
+        collate_keep_strength(e, (struct collate_state){declared, COLLATE_IMPLICIT});
     if (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR)
         return answer_collation_for(w->b, e, w->err);
     return collate_apply(w->b, e, in, w->err);
@@ -188,7 +185,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err)
     if (!b->collates) {
         uint32_t declared = declared_collation(b, e);
         b->collates = (declared && declared != collate_of_type(e->type)) ||
-                      (b->has_weak_c && collate_of_type(e->type) == COLLATION_C) ||
+                      collate_of_type(e->type) == COLLATION_C ||
                       (type_is_user(e->type) && collate_row_has_order(b, e)) ||
                       (type_is_user(e->type) && collate_row_is_nondeterministic(b, e)) ||
                       (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR);

@@ -27,8 +27,7 @@ enum collate_derivation {
     COLLATE_UNSEEN,
     /* The type is not collatable, or the expression has the type's default collation. */
     COLLATE_NONE,
-    /* The collation "C" that a name brings along (binder.has_weak_c). It yields to any other
-     * collation, because released versions report no such conflict. */
+    /* The collation "C" that a name brings along. It yields to any other collation. */
     COLLATE_WEAK,
     COLLATE_IMPLICIT,
     COLLATE_UNDECIDED, /* A column of a subquery whose expression had conflicting collations. */
@@ -48,13 +47,10 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err) MUST_CHECK;
 /* Sets the collation of `column`, which is a reference to a column of `rel`. */
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column);
 /* Returns whether all texts of `rel` have the collation "C", as those of a system catalog do. */
-bool collate_is_c_relation(const struct binder *b, const struct rel *rel);
+bool collate_is_c_relation(const struct rel *rel);
 /* Returns a copy of `value` that has the declared collation of a domain. Returns `value` itself if
  * `collation` does not differ in effect from the default. */
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation);
-/* Returns whether the parameters of `f` ignore the collation of the call, as those of a standard
- * SQL body do in PostgreSQL. In other databases, indexes may rely on the call's collation. */
-bool collate_is_fixed_in_body(const struct binder *b, const struct cat_function *f);
 /* Applies a COLLATE clause to *e. Fails if the collation does not exist or the type is not
  * collatable. */
 int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause, struct expr **e,
@@ -67,6 +63,8 @@ int collate_merge(struct binder *b, struct collate_state *state, const struct ex
  * collation_mismatch (42P21) if its collations conflict, and with indeterminate_collation (42P22)
  * if it has none. */
 int collate_check_key(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
+/* Returns the default collation of a type, or 0 if the type is not collatable. */
+uint32_t collate_of_type(uint32_t type);
 /* Returns the collation that orders `e`, which may be COLLATION_DATABASE. */
 uint32_t collate_order_of(struct binder *b, struct expr *e);
 /* Returns the nondeterministic collation that decides the equality of `e`, or 0. */
@@ -114,8 +112,8 @@ void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n
 bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *e);
 /* Returns true if `e` is a row or an array of rows that an ICU collation of a field orders. */
 bool collate_row_has_order(const struct binder *b, const struct expr *e);
-/* Returns true for an expression of a table, for text that must agree with one, and for a routine
- * from before cluster version 13. A collation with REACH_QUERIES does not reach them. */
+/* Returns true for an expression of a table, and for text that must agree with one. A collation
+ * with REACH_QUERIES does not reach them. */
 bool collate_is_table_text(const struct binder *b);
 /* Under version 18, fails with feature_not_supported (0A000) if a new expression of a table
  * searches an array under such a collation. */
@@ -134,13 +132,6 @@ const char *collate_regex_rules(const struct binder *b, uint32_t collation);
 /* Tags the regular expression, the JSON path or the range bounds that `e` passes to `f`. */
 void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,
                            uint32_t collation);
-
-/* ---- unsupported operations (collate_waiver.c) ---- */
-/* Returns true if an operation that is not supported under `collation` uses the default collation
- * instead of failing. It does if its operands have the collation only from variables or from the
- * fields of computed rows. These had none before cluster version 13, so programs rely on this. */
-bool collate_is_waived(struct binder *b, struct expr *const *operands, uint32_t n,
-                       uint32_t collation);
 
 /* ---- queries (collate_query.c) ---- */
 /* Applies collations to the sorting, grouping, DISTINCT, window and set operation clauses of a

@@ -67,9 +67,6 @@ static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation
     if (!collate_matters(b, collation, equates) ||
         (equates && type_is_folded_text(e->args[0]->type)))
         return 0;
-    bool takes_items = e->op == EXPR_ANY_ARRAY && collator_takes(collate_bare(e->args[0])->type);
-    if (!takes_items && collate_stays_unwrapped(b, e->args, e->n_args, collation))
-        return 0;
     take_operator(e, name);
     if (e->op != EXPR_ANY_ARRAY)
         return collate_wrap_args(b, e, collation, err);
@@ -88,15 +85,10 @@ static int reject_nondeterministic(struct binder *b, const struct expr *e, const
 static int search_collated(struct binder *b, struct expr *e, const struct func_info *search,
                            uint32_t collation, struct err *err)
 {
-    bool is_waived = collate_is_waived(b, e->args, e->n_args, collation);
-    if (is_waived && bind_must_keep_results(b))
-        return 0;
-
     bool is_supported =
         e->op == EXPR_FUNC && search->collation_use == USE_SEARCHES && search->counterpart;
     if (!is_supported)
-        return is_waived ? 0
-                         : reject_nondeterministic(b, e, "patterns and substring searches", err);
+        return reject_nondeterministic(b, e, "patterns and substring searches", err);
 
     const struct func_info *f = func_info(search->counterpart);
     struct expr *call = collate_make_call(b, f->oid, f->result, e->args[0], collation, f->n_args);
@@ -104,7 +96,6 @@ static int search_collated(struct binder *b, struct expr *e, const struct func_i
         call->args[i] = i <= e->n_args ? e->args[i - 1] : expr_const_null(b->arena, TYPE_TEXT, -1);
     collate_set_state(call, (struct collate_state){e->collation, e->derivation});
     *e = *call;
-    collate_require_version(b, KV_LEVEL_LIVE_DATA, collation);
     return 0;
 }
 
@@ -116,8 +107,6 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     if (use == USE_COMPARES)
         return apply_comparison(b, e, collation, err);
     if (use == USE_PICKS) {
-        if (collate_stays_unwrapped(b, e->args, 1, collation))
-            return 0;
         e->func = f->counterpart;
         return collate_pick(b, e, collation, err);
     }
@@ -141,8 +130,7 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
 {
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
         uint32_t collation = (*arg)->collation;
-        if (!collation_is_nondeterministic(b->view, collation) ||
-            (!collator_takes((*arg)->type) && collate_is_waived(b, arg, 1, collation)))
+        if (!collation_is_nondeterministic(b->view, collation))
             continue;
         if (!collator_takes((*arg)->type))
             return reject_nondeterministic(b, e, "hashing arrays", err);
@@ -166,8 +154,6 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
         if (!equality || func_has_trait(e->func, TRAIT_MIN | TRAIT_MAX) ||
             (equality == COLLATION_FIELDS && !counts))
             continue;
-        if (!counts && collate_is_waived(b, &e->args[i], 1, e->args[i]->collation))
-            continue;
         if (!counts)
             return reject_nondeterministic(b, e, "DISTINCT in aggregates other than count", err);
         if (collate_key(b, &e->args[i], true, err))
@@ -188,7 +174,7 @@ static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
         struct expr *both[] = {e->args[i], e->args[half + i]};
         pair.oid =
             collate_order_of_operands(b, both, 2, pair.derivation > COLLATE_NONE ? pair.oid : 0);
-        if (!collation_is_icu(pair.oid) || collate_stays_unwrapped(b, both, 2, pair.oid))
+        if (!collation_is_icu(pair.oid))
             continue;
         if (collate_wrap_args(b, &(struct expr){.args = both, .n_args = 2}, pair.oid, err))
             return err->code;
@@ -318,7 +304,6 @@ static int search_items(struct binder *b, struct expr *e, const struct func_info
     }
     call->args[0]->index = collation;
     collate_row_describe(b, call->args, 2, collation);
-    collate_require_version(b, KV_LEVEL_LIVE_DATA, collation);
     if (f->collation_use == USE_EDITS_ITEMS)
         take_originals(b, e, call);
     else
@@ -367,18 +352,16 @@ static int apply_to_fields(struct binder *b, struct expr *e, const struct func_i
 static bool folds_by_icu(const struct binder *b, const struct expr *e, uint32_t collation)
 {
     return collation_is_icu(collation) && !collate_matters(b, collation, true) &&
-           (b->has_locale || (e->op == EXPR_ANY_ARRAY && !bind_must_keep_results(b)));
+           (b->has_locale || e->op == EXPR_ANY_ARRAY);
 }
 
 /* Returns whether `e` has the arguments of a call that apply_to_support_call rewrites. */
-static bool may_compare_by_icu(const struct binder *b, const struct expr *e, uint32_t collation)
+static bool may_compare_by_icu(const struct expr *e, uint32_t collation)
 {
     if (!collation_is_icu(collation) || e->op != EXPR_FUNC || e->n_args != 2)
         return false;
 
     uint32_t type = e->args[0]->type;
-    if (bind_must_keep_results(b))
-        return b->has_locale && !collate_matters(b, collation, true) && collator_takes(type);
     return collator_is_string(type) || collator_nested_is_string_array(type);
 }
 
@@ -391,8 +374,7 @@ static int apply_to_syntax(struct binder *b, struct expr *e, uint32_t collation,
 
     bool equates = is_equality_syntax(e);
     bool has_own_equality = equates && type_is_folded_text(e->args[0]->type);
-    if (!collate_matters(b, collation, equates) || has_own_equality ||
-        collate_stays_unwrapped(b, e->args, e->n_args, collation))
+    if (!collate_matters(b, collation, equates) || has_own_equality)
         return 0;
 
     if (equates)
@@ -422,8 +404,8 @@ static int apply_to_function(struct binder *b, struct expr *e, const struct func
     bool requires_collation = use == USE_COMPARES || use == USE_SEARCHES || use == USE_FOLDS ||
                               use == USE_CASE || use == USE_PICKS;
     if (!requires_collation)
-        return may_compare_by_icu(b, e, collation) ? apply_to_support_call(b, e, f, collation, err)
-                                                   : 0;
+        return may_compare_by_icu(e, collation) ? apply_to_support_call(b, e, f, collation, err)
+                                                : 0;
 
     if (!collation)
         return check_conflict(b, e, err);
@@ -437,8 +419,7 @@ static bool reaches_items(struct binder *b, struct expr *e, uint32_t collation)
 {
     if (collate_is_table_text(b) && collation_reach_of(b->view, collation) != REACH_ALL)
         return false;
-    return collator_nested_is_string_array(e->args[0]->type) &&
-           !collate_stays_unwrapped(b, e->args, e->n_args, collation);
+    return collator_nested_is_string_array(e->args[0]->type);
 }
 
 /* Chooses the collation for a node that calls `f`, or that compares by syntax if `f` is NULL. */
@@ -452,8 +433,7 @@ static int apply_to_operands(struct binder *b, struct expr *e, const struct func
     if (f && collate_matters(b, in.oid, true)) {
         if (is_array_search(e, f) && reaches_items(b, e, in.oid))
             return search_items(b, e, f, in.oid, err);
-        if (e->agg && f->collation_use == USE_GROUPS &&
-            !collate_stays_unwrapped(b, e->args, 1, in.oid))
+        if (e->agg && f->collation_use == USE_GROUPS)
             return collate_pick(b, e, in.oid, err);
     }
 
@@ -477,6 +457,16 @@ static bool is_citext_routine(const struct func_info *f)
            f->oid == FN_TRANSLATE_CITEXT_CITEXT_TEXT;
 }
 
+/* Makes a direct call of a function such as texteq a use of its operator. */
+static void take_equality_operator(struct expr *e, const struct func_info *f)
+{
+    for (size_t i = 0; f->n_args == 2 && i < 2; i++) {
+        const struct oper_info *oper = oper_exact(comparison_names[i], f->args[0], f->args[1]);
+        if (oper && oper->func == f->oid)
+            e->oper = oper->oid;
+    }
+}
+
 int collate_apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
 {
     if (e->op == EXPR_ROW_COMPARE)
@@ -494,6 +484,11 @@ int collate_apply(struct binder *b, struct expr *e, struct collate_state in, str
         return hash_keys(b, e, err);
     if (f->collation_use == USE_SORTS_ITEMS)
         return sort_collated(b, e, in, err);
+
+    bool is_direct_call = e->op == EXPR_FUNC && !e->oper;
+    if (is_direct_call && in.derivation > COLLATE_NONE &&
+        collation_is_nondeterministic(b->view, in.oid))
+        take_equality_operator(e, f);
 
     /* A routine gets arguments whose collations conflict with the default collation. */
     if (in.derivation > COLLATE_NONE && !in.oid && is_citext_routine(f))

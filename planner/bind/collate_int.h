@@ -5,33 +5,26 @@
 #include "planner/bind/collate.h"
 
 /* ---- collate_state.c ---- */
-/* Returns the default collation of a type, or 0 if the type is not collatable. */
-uint32_t collate_of_type(uint32_t type);
 /* Gives `e` a collation. A type that is not collatable gets none. */
 void collate_set_state(struct expr *e, struct collate_state state);
 /* The collation "C" of the type name wins over a database's locale, also after a cast to text. */
-void collate_imply_own(const struct binder *b, struct expr *e);
+void collate_imply_own(struct expr *e);
 /* Gives `e` the collation `oid` that a column, field or domain was declared with. "C" may stem
  * from a name, so it is weak unless the caller knows better. */
 void collate_declare(struct binder *b, struct expr *e, uint32_t oid);
 /* Makes the weak collation "C" of `e` an implicit one if the values of `e` come from expressions
  * with the state `source`, and that state is not weak. */
-void collate_keep_strength(const struct binder *b, struct expr *e, struct collate_state source);
+void collate_keep_strength(struct expr *e, struct collate_state source);
 /* Returns whether `state` is the default collation that a name has got from a text or from its
  * declaration. It yields to every other collation, also to a weak one. */
-bool collate_is_yielding(const struct binder *b, struct collate_state state);
+bool collate_is_yielding(struct collate_state state);
 /* Returns the state of a result of `type` that has an input with the default collation and none
  * with another collation. */
-struct collate_state collate_from_default(const struct binder *b, uint32_t type);
-/* Returns whether the database has c_letters (database.h). In other databases, stored values and
- * indexes depend on the collations that released versions derive. */
-bool collate_has_c_letters(const struct binder *b);
+struct collate_state collate_from_default(uint32_t type);
 /* Returns the name of a collation for a message. */
 const char *collate_name_of(struct binder *b, uint32_t oid);
 /* Fails with indeterminate_collation (42P22). */
 int collate_report_undecided(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
-/* Records that the definition being stored needs this cluster version. */
-void collate_require_version(struct binder *b, uint32_t version, uint32_t collation);
 
 /* ---- collate_key.c ---- */
 /* Returns whether a collation also orders the strings inside rows and other nested values. */
@@ -41,10 +34,7 @@ struct expr *collate_make_call(struct binder *b, uint32_t func, uint32_t type, s
                                uint32_t collation, uint32_t n_args);
 /* Returns whether the order of a collation, or only its equality, differs from that of bytes. */
 bool collate_matters(const struct binder *b, uint32_t collation, bool equality_only);
-/* Returns true if one of the operands is not a string, and the text keeps ignoring their waived
- * collation. */
-bool collate_stays_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
-                             uint32_t collation);
+
 /* Returns whether the operands are rows with a nondeterministic collation in a field. */
 bool collate_fields_decide_equality(struct binder *b, struct expr *const *operands, uint32_t n);
 /* Returns whether the operands are rows that their fields' collations order. */

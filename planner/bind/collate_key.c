@@ -73,10 +73,6 @@ int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct e
                 type_name(text->type, b->arena), collate_name_of(b, collation));
         return bind_expr_error(b, *e, err);
     }
-    if (is_nested && !collate_orders_rows(collation))
-        collate_require_version(
-            b, type_is_folded_text((*e)->type) ? COLLATION_REACH_LEVEL : KV_LEVEL_LIVE_DATA,
-            collation);
     *e = collate_make_call(b, FN_CAIRN_COLLATED, TYPE_COLLATED, text, collation, 2);
     (*e)->index = collation;
     return 0;
@@ -86,18 +82,6 @@ bool collate_matters(const struct binder *b, uint32_t collation, bool equality_o
 {
     return equality_only ? collation_is_nondeterministic(b->view, collation)
                          : collation_is_icu(collation);
-}
-
-bool collate_stays_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
-                             uint32_t collation)
-{
-    for (uint32_t i = 0; !collate_orders_rows(collation) && i < n; i++) {
-        uint32_t type = collate_bare(operands[i])->type;
-        bool is_nested = type_is_folded_text(type) || collator_nested_is_string_array(type);
-        if (is_nested ? bind_must_keep_results(b) : !collator_takes(type))
-            return collate_is_waived(b, operands, n, collation);
-    }
-    return false;
 }
 
 /* Returns whether an anonymous row may contain strings. */
@@ -141,7 +125,8 @@ bool collate_fields_decide_equality(struct binder *b, struct expr *const *operan
 bool collate_fields_decide_order(struct binder *b, struct expr *const *operands, uint32_t n)
 {
     /* The server's own statements rely on the order of stored keys. */
-    bool keeps_order = bind_must_keep_results(b) || b->view->is_trusted;
+    bool keeps_order =
+        b->view->is_trusted && !b->opt->validates_rows && !b->view_depth && !b->opt->variables;
     for (uint32_t i = 0; !keeps_order && i < n; i++)
         if (collate_row_has_order(b, operands[i]))
             return n != 2 || !are_dissimilar(b, operands[0], operands[1]);
@@ -183,8 +168,7 @@ int collate_key(struct binder *b, struct expr **e, bool equality_only, struct er
     if (collate_expr(b, *e, err) || collate_check_key(b, *e, err))
         return err->code;
     uint32_t collation = equality_only ? collate_equality_of(b, *e) : collate_order_of(b, *e);
-    if (!collate_matters(b, collation, equality_only) ||
-        collate_stays_unwrapped(b, e, 1, collation))
+    if (!collate_matters(b, collation, equality_only))
         return 0;
     return collate_wrap(b, e, collation, err);
 }

@@ -70,7 +70,7 @@ static void set_column(struct binder *b, struct expr *column, struct collate_sta
     struct rel *rel = bind_rel(b, column->rel);
     rel->columns[column->index].collation = state.oid;
     collate_column(b, rel, column);
-    collate_keep_strength(b, column, state);
+    collate_keep_strength(column, state);
     if (state.derivation > COLLATE_NONE && !state.oid) {
         column->collation = 0;
         column->derivation = COLLATE_UNDECIDED;
@@ -111,24 +111,11 @@ static int merge_arm_collations(struct binder *b, struct query *q, struct err *e
 
 /* ---- nondeterministic collations ---- */
 
-static bool is_waived_in_arms(struct binder *b, const struct query *q, uint32_t c,
-                              uint32_t collation)
-{
-    struct expr **operands = arena_array(b->arena, struct expr *, q->n_arms);
-    for (uint32_t i = 0; i < q->n_arms; i++)
-        operands[i] = q->arms[i]->targets[c].expr;
-    return collate_is_waived(b, operands, q->n_arms, collation);
-}
-
 static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, struct err *err)
 {
     struct expr *column = q->targets[c].expr,
                 **keys = arena_array(b->arena, struct expr *, q->n_arms);
     uint32_t collation = collate_equality_of(b, column);
-    bool has_key = collator_takes(column->type) ||
-                   (collator_nested_is_string_array(column->type) && !bind_must_keep_results(b));
-    if (column->collation && !has_key && is_waived_in_arms(b, q, c, column->collation))
-        return 0;
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct expr **e = &q->arms[i]->targets[c].expr;
         (*e)->collation = column->collation;
@@ -313,8 +300,7 @@ int collate_query(struct binder *b, struct query **query, struct err *err)
 {
     struct query *q = *query;
     /* The fields that a star has expanded may be the first expressions with a collation. */
-    bool is_older = variables_are_older(b->opt->variables, b->view_depth);
-    for (uint32_t i = 0; !is_older && !b->collates && i < q->n_targets; i++)
+    for (uint32_t i = 0; !b->collates && i < q->n_targets; i++)
         if (collate_expr(b, q->targets[i].expr, err))
             return err->code;
     if (!b->collates)
@@ -341,7 +327,7 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
     for (uint32_t c = 0; b->collates && c < cte->n_columns; c++) {
         const struct expr *first = q->arms[0]->targets[c].expr, *next = q->arms[1]->targets[c].expr;
         bool yields =
-            collate_is_yielding(b, (struct collate_state){next->collation, next->derivation});
+            collate_is_yielding((struct collate_state){next->collation, next->derivation});
         if (next->derivation > COLLATE_WEAK && !yields && next->collation != first->collation &&
             (!b->view_depth || collation_is_icu(next->collation))) {
             err_set(
@@ -351,8 +337,7 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
             return err_hint(err, "Use the COLLATE clause to set the collation of the "
                                  "non-recursive term.");
         }
-        if (q->set == SET_UNION && collation_is_nondeterministic(b->view, first->collation) &&
-            !is_waived_in_arms(b, q, c, first->collation))
+        if (q->set == SET_UNION && collation_is_nondeterministic(b->view, first->collation))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for a recursive UNION");
     }

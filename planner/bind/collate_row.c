@@ -23,7 +23,7 @@ bool collate_field_differs(const struct binder *b, const struct expr *row, uint3
 {
     const struct expr *value = row->args[index];
     uint32_t of_type = collate_of_type(value->type);
-    if (!of_type || !type_is_named_row(row->type) || !collate_has_c_letters(b))
+    if (!of_type || !type_is_named_row(row->type))
         return false;
 
     const struct rel *rel = value->op == EXPR_COLUMN ? bind_rel(b, value->rel) : NULL;
@@ -40,10 +40,10 @@ bool collate_field_differs(const struct binder *b, const struct expr *row, uint3
 
 void collate_field_like(struct binder *b, struct expr *field, const struct expr *value)
 {
-    if (value->derivation <= COLLATE_NONE || !value->collation || !collate_has_c_letters(b))
+    if (value->derivation <= COLLATE_NONE || !value->collation)
         return;
     collate_declare(b, field, value->collation);
-    collate_keep_strength(b, field, (struct collate_state){value->collation, value->derivation});
+    collate_keep_strength(field, (struct collate_state){value->collation, value->derivation});
 }
 
 static bool is_anonymous(uint32_t type)
@@ -111,8 +111,7 @@ static enum collation_reach find_reach(const struct binder *b, const struct expr
 
 bool collate_is_table_text(const struct binder *b)
 {
-    return b->bound_table || b->infers_index || (b->opt->validates_rows && !b->opt->variables) ||
-           variables_are_older(b->opt->variables, b->view_depth);
+    return b->bound_table || b->infers_index || (b->opt->validates_rows && !b->opt->variables);
 }
 
 bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *e)

@@ -20,61 +20,44 @@ void collate_set_state(struct expr *e, struct collate_state state)
     e->derivation = (uint8_t)(has_one ? state.derivation : COLLATE_NONE);
 }
 
-void collate_imply_own(const struct binder *b, struct expr *e)
+void collate_imply_own(struct expr *e)
 {
-    if (b->has_weak_c && e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
+    if (e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
         e->derivation = COLLATE_WEAK;
 }
 
 void collate_declare(struct binder *b, struct expr *e, uint32_t oid)
 {
     bool differs = oid && oid != collate_of_type(e->type);
-    enum collate_derivation how =
-        b->has_weak_c && oid == COLLATION_C ? COLLATE_WEAK : COLLATE_IMPLICIT;
+    enum collate_derivation how = oid == COLLATION_C ? COLLATE_WEAK : COLLATE_IMPLICIT;
     collate_set_state(e, (struct collate_state){oid, differs ? how : COLLATE_NONE});
-    collate_imply_own(b, e);
+    collate_imply_own(e);
     b->collates |= e->derivation > COLLATE_NONE;
 }
 
-bool collate_has_c_letters(const struct binder *b)
-{
-    return b->has_locale ? database_locale_of(b->view).c_letters != NULL : b->has_weak_c;
-}
-
-void collate_keep_strength(const struct binder *b, struct expr *e, struct collate_state source)
+void collate_keep_strength(struct expr *e, struct collate_state source)
 {
     if (e->derivation == COLLATE_WEAK && source.derivation > COLLATE_WEAK &&
-        source.oid == COLLATION_C && collate_of_type(e->type) != COLLATION_C &&
-        collate_has_c_letters(b))
+        source.oid == COLLATION_C && collate_of_type(e->type) != COLLATION_C)
         e->derivation = COLLATE_IMPLICIT;
 }
 
-bool collate_is_yielding(const struct binder *b, struct collate_state state)
+bool collate_is_yielding(struct collate_state state)
 {
-    return state.derivation == COLLATE_IMPLICIT && state.oid == COLLATION_DEFAULT &&
-           collate_has_c_letters(b);
+    return state.derivation == COLLATE_IMPLICIT && state.oid == COLLATION_DEFAULT;
 }
 
-struct collate_state collate_from_default(const struct binder *b, uint32_t type)
+struct collate_state collate_from_default(uint32_t type)
 {
-    bool differs = collate_of_type(type) == COLLATION_C && collate_has_c_letters(b);
+    bool differs = collate_of_type(type) == COLLATION_C;
     return (struct collate_state){COLLATION_DEFAULT, differs ? COLLATE_IMPLICIT : COLLATE_NONE};
 }
 
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
-    /* In other databases, indexes may rely on a value that keeps its own collation. */
-    bool is_exact = (b->has_locale && collation) || collate_has_c_letters(b);
-    if (!collation_is_icu(collation) && !is_exact && !collation_builtin_letters(b->view, collation))
-        return value;
     value = expr_clone(b->arena, value);
     collate_declare(b, value, collation);
     return value;
-}
-
-bool collate_is_fixed_in_body(const struct binder *b, const struct cat_function *f)
-{
-    return f->sql_body && collate_has_c_letters(b);
 }
 
 const char *collate_name_of(struct binder *b, uint32_t oid)
@@ -94,12 +77,12 @@ int collate_merge(struct binder *b, struct collate_state *state, const struct ex
                   struct err *err)
 {
     struct collate_state next = {e->collation, e->derivation};
-    if (state->derivation > COLLATE_NONE && collate_is_yielding(b, next))
+    if (state->derivation > COLLATE_NONE && collate_is_yielding(next))
         return 0;
 
     bool differs =
         e->collation != state->oid && !is_mismatch_tolerated(b, e->collation, state->oid);
-    if (e->derivation > (collate_is_yielding(b, *state) ? COLLATE_NONE : state->derivation)) {
+    if (e->derivation > (collate_is_yielding(*state) ? COLLATE_NONE : state->derivation)) {
         *state = next;
     } else if (differs && e->derivation == COLLATE_EXPLICIT) {
         err_set(err, ERR_COLLATION_MISMATCH,
@@ -133,13 +116,6 @@ int collate_check_key(struct binder *b, const struct expr *e, struct err *err)
     return bind_expr_error(b, e, err);
 }
 
-void collate_require_version(struct binder *b, uint32_t version, uint32_t collation)
-{
-    if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, version, "this use of collation",
-                           collate_name_of(b, collation));
-}
-
 struct expr *collate_add_clause(struct binder *b, struct expr *e, uint32_t oid)
 {
     struct expr *said = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
@@ -156,9 +132,9 @@ struct expr *collate_bytewise(struct binder *b, struct expr *e)
 
 /* ---- columns ---- */
 
-bool collate_is_c_relation(const struct binder *b, const struct rel *rel)
+bool collate_is_c_relation(const struct rel *rel)
 {
-    const struct cat_object *object = b->has_weak_c ? rel->object : NULL;
+    const struct cat_object *object = rel->object;
     return object &&
            (object->oid < OID_FIRST_SYSTEM_VIEW || object->namespace_oid == OID_INFORMATION_SCHEMA);
 }
@@ -186,7 +162,7 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     uint32_t oid = rel->columns[column->index].collation;
     if (from && from->derivation)
         oid = from->derivation > COLLATE_NONE ? from->collation : 0;
-    if (collate_is_c_relation(b, rel))
+    if (collate_is_c_relation(rel))
         oid = COLLATION_C;
     collate_declare(b, column, args.oid ? args.oid : oid);
     bool is_declared = from ? from->derivation > COLLATE_WEAK
@@ -195,9 +171,9 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
         collate_of_type(column->type) != COLLATION_C)
         column->derivation = COLLATE_IMPLICIT;
     if (rel->kind == REL_CTE)
-        collate_keep_strength(b, column, find_cte_state(rel->cte, column->index));
+        collate_keep_strength(column, find_cte_state(rel->cte, column->index));
     else if (rel->n_columns == 1u + rel->ordinality) /* OUT parameters ignore the arguments. */
-        collate_keep_strength(b, column, args);
+        collate_keep_strength(column, args);
     if (from && (from->derivation == COLLATE_CONFLICT || from->derivation == COLLATE_UNDECIDED))
         collate_set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }

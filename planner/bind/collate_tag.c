@@ -26,14 +26,12 @@ static void add_tag(struct binder *b, struct expr **arg, const char *rules)
     (*arg)->derivation = text->derivation ? text->derivation : COLLATE_NONE;
 }
 
-/* In a database without a locale, released versions ignored the collation, and indexes may hold
- * their results. */
 static const char *choose_regex_rules(const struct binder *b, uint32_t collation)
 {
-    if (!b->has_locale)
-        return collation_builtin_letters(b->view, collation);
     if (collation_is_icu(collation))
         return "dund";
+    if (!b->has_locale)
+        return collation_builtin_letters(b->view, collation);
     const char *rules = collate_letter_rules(b, collation);
     /* A libc locale that borrows ICU's case mapping keeps its own classes. */
     return rules && rules[0] == 'l' && !database_locale_of(b->view).icu_locale ? NULL : rules;
@@ -44,13 +42,13 @@ const char *collate_regex_rules(const struct binder *b, uint32_t collation)
     return collation_add_library(b->view, choose_regex_rules(b, collation), b->arena);
 }
 
-/* Returns the rules by which strpos or translate of citext maps case, or NULL for the usual ones.
- * In a database without c_letters, indexes may hold the results of those. */
+/* Returns the rules by which strpos or translate of citext maps case, or NULL for the usual
+ * ones. */
 static const char *choose_citext_rules(const struct binder *b, const struct func_info *f,
                                        uint32_t collation)
 {
     bool maps_case = f->oid == FN_STRPOS_CITEXT_CITEXT || f->oid == FN_TRANSLATE_CITEXT_CITEXT_TEXT;
-    if (!maps_case || !database_locale_of(b->view).c_letters)
+    if (!maps_case)
         return NULL;
     if (!collation_is_icu(collation))
         return collation_add_library(b->view, collate_letter_rules(b, collation), b->arena);

@@ -99,7 +99,7 @@ void extension_call_adjust(struct binder *b, struct expr *call)
     const struct cat_object *extension = catalog_extension(b->view, call->func);
     if (extension && needs_constant)
         pass_constant(b, extension, call);
-    else if (extension && b->opt->cluster_version >= EXTENSION_ROW_LEVEL)
+    else if (extension)
         name_row_type(b, extension, call);
 }
 

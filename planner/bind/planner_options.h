@@ -67,10 +67,8 @@ struct planner_options {
     /* True under SERIALIZABLE, where every key range that a scan covers can cause other
      * transactions to abort. */
     bool serializable;
-    /* True below cluster version 13, where another node may reject a plan with a MERGE_APPEND. */
-    bool has_older_nodes;
     uint32_t cluster_version; /* A plan may call the built-in functions up to this version. */
-    bool may_leave_unread;    /* The cluster has UNREAD_VALUES_LEVEL. */
+    bool may_leave_unread;    /* The storage can keep long values that a write has not read. */
     /* If not 0, seeds random changes to the costs, so that plans other than the best are chosen. */
     uint32_t seed;
     /* The partitions that are being detached but that the transaction still sees. The list ends

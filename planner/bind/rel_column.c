@@ -6,7 +6,7 @@ struct expr *rel_column_expr(struct binder *b, struct rel *rel, uint32_t at)
     const struct rel_column *c = &rel->columns[at];
     struct expr *e = expr_column(b->arena, rel->number, at, c->type, c->typmod);
     bool has_own_collation = c->collation && c->collation != e->collation;
-    if (e->collation && (b->collates || has_own_collation || collate_is_c_relation(b, rel)))
+    if (e->collation && (b->collates || has_own_collation || collate_is_c_relation(rel)))
         collate_column(b, rel, e);
     return e;
 }

@@ -259,7 +259,7 @@ void resolve_select(const struct binder *b, struct choice *choice, const uint32_
             choice->items[kept++] = candidate;
         }
     }
-    choice->n = direct && (b->view_depth || bind_must_keep_results(b)) ? direct : kept;
+    choice->n = direct && b->view_depth ? direct : kept;
 
     size_t direct_bytes = direct * sizeof *choice->items;
     const struct candidate *preferred =

@@ -141,7 +141,7 @@ static void prefer_domains(const struct binder *b, struct choice *choice,
     uint32_t types[ARGS_MAX], kept = 0;
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct candidate *c = &choice->items[i];
-        /* Stored text names an operator on a domain by its OID (see spell_place). */
+        /* Stored text names an operator on a domain by its OID. */
         if (!c->declared || (b->view_depth && c->func->kind == 'o'))
             continue;
         list_declared(b, call, c->func->kind == 'o', types);
@@ -171,7 +171,7 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         return;
     }
     c.n_defaults = f->n_args > call->n ? f->n_args - call->n : 0;
-    if (bind_stored_func(f) && !variables_are_older(b->opt->variables, b->view_depth))
+    if (bind_stored_func(f))
         declare_domains(b, &c, call->n);
     if (!bind_stored_func(f) || takes_place(b, choice, &c, call->n))
         choice->items[choice->n++] = c;
@@ -628,9 +628,9 @@ static bool choose_as_stored(struct binder *b, const char *text, const struct ca
            choose(b, text, "pg_catalog", text, call, NULL, chosen, result, &none) == 0;
 }
 
-static int resolve_call(struct binder *b, const struct ast_list *name, struct call_args *call,
-                        const struct ast_node *at, const struct func_info **func, uint32_t *result,
-                        struct err *err)
+int resolve_func(struct binder *b, const struct ast_list *name, struct call_args *call,
+                 const struct ast_node *at, const struct func_info **func, uint32_t *result,
+                 struct err *err)
 {
     uint32_t parts = ast_count(name);
     const char *text = ast_string_at(name, parts - 1);
@@ -677,39 +677,6 @@ static int resolve_call(struct binder *b, const struct ast_list *name, struct ca
     return arrange(b, &chosen, call, err);
 }
 
-static bool is_untyped_with_collate(const struct expr *e)
-{
-    return e && e->type == TYPE_UNKNOWN && e->derivation == COLLATE_EXPLICIT;
-}
-
-/* Earlier releases took an untyped value with COLLATE for a text. It therefore stays a text beside
- * ||, and in a call that would fail otherwise. */
-static int assume_text(struct binder *b, struct expr **e, struct err *err)
-{
-    return is_untyped_with_collate(*e) ? coerce_unknown_text(b, *e, e, err) : 0;
-}
-
-int resolve_func(struct binder *b, const struct ast_list *name, struct call_args *call,
-                 const struct ast_node *at, const struct func_info **func, uint32_t *result,
-                 struct err *err)
-{
-    bool may_retry = false;
-    for (uint32_t i = 0; i < call->n; i++)
-        may_retry |= is_untyped_with_collate(call->items[i]);
-    if (may_retry) {
-        struct call_args written = *call;
-        written.items = arena_memdup(b->arena, call->items, call->n * sizeof(struct expr *));
-        if (!resolve_call(b, name, call, at, func, result, err))
-            return 0;
-        err_clear(err);
-        *call = written;
-        for (uint32_t i = 0; i < call->n; i++)
-            if (assume_text(b, &call->items[i], err))
-                return err->code;
-    }
-    return resolve_call(b, name, call, at, func, result, err);
-}
-
 /* ---- functions that aggregates and operators stand on ---- */
 
 int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
@@ -733,9 +700,6 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
 static bool takes(const struct binder *b, const struct stored_func *f, uint32_t n_args,
                   uint32_t left, uint32_t right)
 {
-    const uint32_t *bases = f->info.args;
-    if (variables_are_older(b->opt->variables, b->view_depth))
-        return f->info.n_args == n_args && bases[0] == left && bases[n_args - 1] == right;
     const struct cat_param *params = f->object->function->params;
     return f->info.n_args == n_args && params[0].type == left && params[n_args - 1].type == right;
 }
@@ -776,7 +740,7 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
 static bool fits_better(struct binder *b, const struct stored_func *all,
                         const struct oper_info *compiled, const uint32_t *types, uint32_t n)
 {
-    if (!compiled || variables_are_older(b->opt->variables, b->view_depth))
+    if (!compiled)
         return false;
     uint32_t sides[] = {compiled->left, compiled->right};
     const uint32_t *wanted = sides + 2 - n;
@@ -808,14 +772,8 @@ static bool means_compiled(const struct binder *b, const struct ast_list *name,
 {
     bool is_written = at && ast_is(a_expr, at) && ast_to(a_expr, at)->kind == AST_EXPR_OP;
     bool is_own = !is_written || strcmp(ast_string_at(name, 0), "=") == 0;
-    return ast_count(name) == 1 && (b->view_depth || (b->view->is_trusted && is_own));
-}
-
-/* Returns whether a user-defined operator that IN, BETWEEN, CASE or LIKE implies competes with the
- * built-in ones even if it needs a conversion. Stored text could not record that choice. */
-static bool may_imply_inexact(const struct binder *b)
-{
-    return !bind_stores(b) && !bind_must_keep_results(b) && !b->view->is_trusted;
+    bool is_stored = b->view_depth || (b->casts && !is_written);
+    return ast_count(name) == 1 && (is_stored || (b->view->is_trusted && is_own));
 }
 
 /* A user-defined operator is chosen if it fits better than the built-in ones, or hides the one that
@@ -845,7 +803,7 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
         is_users = true;
     }
     bool is_written = ast_is(a_expr, at) && ast_to(a_expr, at)->kind == AST_EXPR_OP;
-    bool competes = is_written ? !b->view->is_trusted : may_imply && may_imply_inexact(b);
+    bool competes = (is_written || may_imply) && !b->view->is_trusted;
     if (!rc && !is_users && competes && !means_compiled(b, name, at))
         is_users = fits_better(b, all, oper_info((*out)->oper), types, args->n);
     if (rc ? rc != ERR_UNDEFINED_FUNCTION : !is_users)
@@ -867,30 +825,11 @@ static int refuse_operator(struct binder *b, const struct ast_node *at, struct e
     return bind_error(b, at, err);
 }
 
-/* Stored text identifies an operator by its OID. Cluster version 12 writes the schema instead,
- * unless a closer match could be made there later. */
-static const char *spell_place(struct binder *b, const struct cat_object *oper, uint32_t left,
-                               uint32_t right)
-{
-    const struct cat_function *f = oper->function;
-    left = left == TYPE_UNKNOWN ? right : left;
-    right = right == TYPE_UNKNOWN ? left : right;
-    bool is_exact =
-        f->params[f->n_params - 1].type == right && (!left || f->params[0].type == left);
-    return is_exact && b->opt->has_older_nodes
-               ? catalog_view_namespace_name(b->view, oper->namespace_oid)
-               : stored_name_of_object(b->arena, oper->oid);
-}
-
 int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
                  struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
 {
     const struct cat_object *oper;
     struct call_args args;
-    if (strcmp(ast_string_at(name, ast_count(name) - 1), "||") == 0 &&
-        (assume_text(b, &left, err) || assume_text(b, &right, err)))
-        return err->code;
-    uint32_t left_type = left ? left->type : 0, right_type = right->type;
     struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
     bool is_like = e && (e->kind == AST_EXPR_LIKE || e->kind == AST_EXPR_ILIKE);
     int rc = choose_operator(b, name, left, right, at, is_like, &oper, &args, out, err);
@@ -902,7 +841,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
         return refuse_operator(b, at, err); /* with ESCAPE it could not be named */
     if (bind_stores(b) && ast_count(e->args) <= 2) {
         e->kind = AST_EXPR_OP; /* LIKE has no place for a schema */
-        e->name = ast_name_list(b->arena, spell_place(b, oper, left_type, right_type), oper->name);
+        e->name = ast_name_list(b->arena, stored_name_of_object(b->arena, oper->oid), oper->name);
     }
     return bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
 }
@@ -910,13 +849,14 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
 bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
                                    struct expr *right)
 {
-    const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
+    const struct stored_func *all =
+        b->view_depth || b->casts ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};
     if (all && has_exact(b, all, &(struct call_args){.items = both, .n = 2}))
         return true;
 
     uint32_t types[] = {left->type, right->type};
-    return all && may_imply_inexact(b) &&
+    return all && !b->view->is_trusted &&
            fits_better(b, all, resolve_find_compiled_oper(b, name, types[0], types[1]), types, 2);
 }
 

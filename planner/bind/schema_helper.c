@@ -89,15 +89,15 @@ uint32_t schema_helper_find_type(const struct ast_list *name)
     return 0;
 }
 
-bool schema_helper_has_collation(const struct catalog_view *view, const struct ast_list *name)
+bool schema_helper_has_collation(const struct ast_list *name)
 {
-    return collate_of_type(schema_helper_find_type(name)) && database_locale_of(view).c_letters;
+    return collate_of_type(schema_helper_find_type(name));
 }
 
 int schema_helper_collate(struct binder *b, const struct ast_type_name *type, struct expr **cast,
                           struct err *err)
 {
-    if (!schema_helper_has_collation(b->view, type->names))
+    if (!schema_helper_has_collation(type->names))
         return 0;
     if (collate_expr(b, *cast, err))
         return err->code;

@@ -11,9 +11,9 @@ int schema_helper_expand(struct binder *b, const struct ast_func_call *call, str
                          struct err *err) MUST_CHECK;
 /* Returns the base type if the name is that of a domain qualified with the schema, or else 0. */
 uint32_t schema_helper_find_type(const struct ast_list *name);
-/* Returns whether the name is that of a domain over a string, and the database gives such domains
- * the collation "C" as PostgreSQL does (see c_letters in database.h). */
-bool schema_helper_has_collation(const struct catalog_view *view, const struct ast_list *name);
+/* Returns whether the name is that of a domain over a string. Such a domain has the collation
+ * "C". */
+bool schema_helper_has_collation(const struct ast_list *name);
 /* Gives *cast the collation of `type`, if that is such a domain or an array of it. */
 int schema_helper_collate(struct binder *b, const struct ast_type_name *type, struct expr **cast,
                           struct err *err) MUST_CHECK;

@@ -242,11 +242,8 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
     const struct query *q = owner->query;
     bool is_written = q->command != PLAN_SELECT && q->target_rel == rel->number;
     bool is_stored = bind_stores(b) && !(b->opt->variables && b->opt->variables->is_of_definition);
-    if (is_stored && owner->clause == CLAUSE_SELECT) {
-        if (b->opt->newest)
-            bind_version_raise(b->opt->newest, KV_LEVEL_LIVE_DATA, "column", "ctid");
+    if (owner->clause == CLAUSE_SELECT)
         is_stored = false;
-    }
     if (i == rel->n_columns || is_stored || rel->object->relation->kind != 'r' ||
         rel->object->relation->is_foreign ||
         (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
@@ -289,9 +286,6 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
                 "system column \"xmin\" is not supported in an index or a trigger condition");
         return bind_error(b, at, err);
     }
-    if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, builtin_version(BUILTIN_FUNC, FN_CAIRN_ROW_VERSION),
-                           "column", "xmin");
     bind_access_read_system(b, rel);
     struct expr *row = bind_whole_row(b, rel);
     if (system_layout_public_oid(rel->object->oid) == CLASS_RELATION)
@@ -461,6 +455,17 @@ static bool has_table(const struct scope *s)
     return false;
 }
 
+/* Returns whether an outer column or a variable is called xmin. In stored text, the bare name then
+ * means that one, because the system column is qualified. */
+static bool has_other_xmin(struct binder *b, struct scope *s, const struct ast_node *at)
+{
+    const struct scope_column *ignored;
+    for (; s->parent; s = s->parent)
+        if (!s->is_barrier && find_plain(s->parent, "xmin", &ignored))
+            return true;
+    return bind_is_variable(b, ast_to(column_ref, at));
+}
+
 /* A system column of the one table of `owner`. It hides columns of that name further out. */
 static int find_system(struct binder *b, struct scope *s, struct scope *owner, const char *name,
                        const struct ast_node *at, struct expr **out, struct err *err)
@@ -478,19 +483,14 @@ static int find_system(struct binder *b, struct scope *s, struct scope *owner, c
         return report_lateral(b, table->alias, at, err);
     if (strcmp(name, "ctid") == 0)
         return find_ctid(b, s, owner, table->rel, at, out, err);
-    if (strcmp(name, "xmin") == 0)
-        return find_xmin(b, s, owner, table->rel, at, out, err);
-    *out = tableoid_of(b, s, owner, table->rel);
-    return 0;
-}
+    if (strcmp(name, "tableoid") == 0) {
+        *out = tableoid_of(b, s, owner, table->rel);
+        return 0;
+    }
 
-static bool has_outer_column(struct scope *s, const char *name)
-{
-    const struct scope_column *ignored;
-    for (; s->parent; s = s->parent)
-        if (!s->is_barrier && find_plain(s->parent, name, &ignored))
-            return true;
-    return false;
+    if (bind_stores(b) && has_other_xmin(b, owner, at))
+        *ast_to(column_ref, at)->fields = *ast_name_list(b->arena, table->alias, name);
+    return find_xmin(b, s, owner, table->rel, at, out, err);
 }
 
 static int find_unqualified(struct binder *b, struct scope *s, const char *name,
@@ -512,11 +512,11 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
             *out = scope_outer(b, s, level, expr_clone(b->arena, column->expr));
             return 0;
         }
-        if ((strcmp(name, "ctid") == 0 || strcmp(name, "tableoid") == 0) && has_table(level))
-            return find_system(b, s, level, name, at, out, err);
-        /* Earlier releases had no xmin, so an outer column or a variable may have that name. */
-        if (strcmp(name, "xmin") == 0 && has_table(level) && !has_outer_column(level, name) &&
-            !bind_is_variable(b, ast_to(column_ref, at)))
+        bool is_xmin =
+            strcmp(name, "xmin") == 0 && !(b->view_depth && has_other_xmin(b, level, at));
+        bool is_scanned_column =
+            is_xmin || strcmp(name, "ctid") == 0 || strcmp(name, "tableoid") == 0;
+        if (is_scanned_column && has_table(level))
             return find_system(b, s, level, name, at, out, err);
     }
     if (b->inserted && s->n_rels && s->rels[0].rel == b->inserted && strcmp(name, "xmax") == 0) {
@@ -580,9 +580,8 @@ static void remove_schema(struct binder *b, struct scope *s, const struct ast_co
         const char *marker = find_alias(b, s, level, r->rel)
                                  ? NULL
                                  : stored_name_of_object(b->arena, r->rel->object->oid);
-        if (!marker || !b->opt->has_older_nodes)
-            *fields = *ast_list_add(b->arena, ast_name_list(b->arena, marker, table),
-                                    fields->items[n - 1]);
+        *fields =
+            *ast_list_add(b->arena, ast_name_list(b->arena, marker, table), fields->items[n - 1]);
         return;
     }
 }

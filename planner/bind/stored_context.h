@@ -58,17 +58,6 @@ static inline uint32_t bind_own_depth(const struct binder *b)
     return b->is_refresh || (b->opt->variables && b->opt->variables->stored_casts);
 }
 
-/* Returns true if stored rows or index entries may depend on the results of the text being bound.
- * Such a text keeps the meaning that cluster version 14 gave it, even where PostgreSQL differs. */
-static inline bool bind_must_keep_results(const struct binder *b)
-{
-    const struct planner_variables *variables = b->opt->variables;
-    if (b->bound_table || b->infers_index)
-        return true;
-    return variables ? variables->is_of_older_routine || variables->keeps_results
-                     : b->opt->validates_rows;
-}
-
 /* Starts to read the body of the routine that b->opt->variables belong to. */
 static inline void bind_enter_body(struct binder *b)
 {

@@ -38,7 +38,6 @@ struct planner_variables {
      * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
     uint32_t routine_owner;   /* 0 for a DO block. */
-    bool is_of_older_routine; /* True if the routine lacks cat_function.has_full_types. */
     bool is_of_standard_body; /* True for a body of the form BEGIN ATOMIC or RETURN. */
     /* For the body of an inlined function, the expression that replaces each parameter, in terms of
      * the outermost scope. Otherwise NULL. */
@@ -46,15 +45,7 @@ struct planner_variables {
     /* The casts of a body that is stored text (stored_tree_body_casts), or NULL. */
     const char *stored_casts;
     bool is_of_definition; /* True while a body is bound in order to be stored or verified. */
-    bool keeps_results;    /* The function is IMMUTABLE, or has routine_call.keeps_results. */
 };
-
-/* Returns true if the text being bound is the body of a routine without has_full_types, and not a
- * stored definition that the body uses. `all` may be NULL. */
-static inline bool variables_are_older(const struct planner_variables *all, uint32_t view_depth)
-{
-    return all && all->is_of_older_routine && view_depth == (all->stored_casts != NULL);
-}
 
 /* Returns the variable that is passed as parameter `param`, or NULL. `all` may be NULL. */
 static inline const struct planner_variable *variable_of_param(const struct planner_variables *all,

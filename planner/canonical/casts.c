@@ -153,7 +153,7 @@ static int write_explicit_cast(struct canonical *c, const struct tree_place *pla
     if (ast_print_is_xml_cast(cast))
         return 0;
     *place->slot = cast->arg;
-    if (schema_helper_has_collation(c->reader, cast->type->names)) {
+    if (schema_helper_has_collation(cast->type->names)) {
         /* The base type has another collation, so it cannot stand for the domain. */
         if (arg && arg->expr->type == TYPE_UNKNOWN && convert(c, place->slot, arg->expr, type, -1))
             return c->err->code;

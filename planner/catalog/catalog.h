@@ -105,6 +105,8 @@ struct cat_key_part {
     const char *options;   /* of the class, "siglen=32"; NULL = none */
     uint32_t oper; /* of an exclusion constraint or a deferrable key, by which rows conflict */
     bool desc, nulls_first;
+    uint8_t
+        results; /* In the first key, whether the entries fit today's results (older_results.h). */
 };
 
 /* What an index's storage holds (physical.h). Stored. */
@@ -190,6 +192,7 @@ struct cat_relation {
     uint32_t n_parents;
     uint32_t *parents;     /* that it INHERITS from (inherit.h) */
     char replica_identity; /* pg_class.relreplident; 0: the default */
+    uint8_t results;       /* Whether its rows fit today's results (older_results.h). */
     bool had_heirs;        /* false: it has none */
     uint32_t of_type;      /* CREATE TABLE ... OF: the composite type's relation; 0 = none */
     uint32_t tablespace;   /* 0 = pg_default (tablespace.h) */

@@ -268,11 +268,13 @@ static void change_relation_traits(const struct change *c)
         change_trait(c, TRAIT_REFERENCE, table->oid);
     if (r->distribution_column)
         change_trait(c, TRAIT_FAMILY, r->colocated_with ? r->colocated_with : table->oid);
+    if (r->results)
+        change_trait(c, TRAIT_LIBRARY, table->oid);
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *index = &r->indexes[i];
         if (index->form == INDEX_VECTOR)
             change_trait(c, TRAIT_VECTOR_INDEX, table->oid);
-        if (index->n_keys && index->keys->libraries)
+        if (index->n_keys && (index->keys->libraries || index->keys->results))
             change_trait(c, TRAIT_LIBRARY, table->oid);
         for (uint32_t k = 0; k < index->n_keys; k++) {
             uint64_t id = catalog_sort_key_id(table, index, &index->keys[k]);

@@ -17,11 +17,6 @@ bool temp_is_schema_name(const char *name)
     return strncmp(name, PREFIX, sizeof PREFIX - 1) == 0;
 }
 
-node_id temp_schema_node(const char *name)
-{
-    return (node_id)(strtoull(name + sizeof PREFIX - 1, NULL, 10) / NODE_FACTOR);
-}
-
 bool temp_is_schema(const struct catalog_view *v, uint32_t namespace_oid)
 {
     if (namespace_oid < CATALOG_OID_FIRST)

@@ -16,7 +16,6 @@
 
 const char *temp_schema_name(struct arena *arena, node_id node, uint32_t oid);
 bool temp_is_schema_name(const char *name);
-node_id temp_schema_node(const char *name); /* Extracts the node from a schema name. */
 
 /* Returns true if the schema is the temporary schema of any session. */
 bool temp_is_schema(const struct catalog_view *v, uint32_t namespace_oid);

@@ -262,7 +262,7 @@ const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid
         struct locale_rules rules;
         bool is_ascii = !collation_is_icu(oid) && locale_name_read_builtin(c.locale, &rules) &&
                         rules.letters && strcmp(rules.letters, COLLATOR_ASCII) == 0;
-        return is_ascii ? database_locale_of(v).c_letters : NULL;
+        return is_ascii ? COLLATOR_ASCII : NULL;
     }
     return strcmp(c.locale, "C") == 0         ? COLLATOR_ASCII
            : strcmp(c.locale, "C.UTF-8") == 0 ? COLLATOR_SIMPLE

@@ -39,11 +39,11 @@ static inline bool collation_is_stored(uint32_t oid)
            (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
 }
 
-/* Returns true for a collation that PostgreSQL added after version 15. It needs cluster version 13,
- * and ranks below a user-defined collation of its name. */
+/* Returns true for a collation that PostgreSQL added after version 15. It ranks below a
+ * user-defined collation of its name. */
 bool collation_is_after_15(uint32_t oid);
 /* Returns the rules by which a collation of the built-in provider maps case. It does that for "C"
- * and its equivalents too if the database has c_letters (database.h). Returns NULL for others. */
+ * and its equivalents too. Returns NULL for others. */
 const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid);
 /* Describes the collation `oid` in *out. Returns false if it does not exist. */
 bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation *out);

@@ -41,10 +41,6 @@ struct database_locale {
     /* COLLATOR_ASCII if text search follows the locale C. It is NULL in other locales, and in a
      * database from before cluster version 14, whose stored vectors must keep matching. */
     const char *search;
-    /* COLLATOR_ASCII if "C" has only ASCII letters in every locale, and if collations reach
-     * standard SQL bodies, the checks of domains and the functions of citext as in PostgreSQL. It
-     * is NULL in a database from before cluster version 15, whose indexes must keep matching. */
-    const char *c_letters;
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"

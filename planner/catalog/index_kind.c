@@ -207,3 +207,9 @@ const char **index_column_names(const struct cat_relation *r, const struct cat_i
     }
     return names;
 }
+
+enum library_fit index_library_fit(const struct cat_index *x, struct arena *arena)
+{
+    enum library_fit fit = library_stamp_fit(x->keys->libraries, arena);
+    return fit == LIBRARY_FIT_CURRENT && x->keys->results ? LIBRARY_FIT_WRITABLE : fit;
+}

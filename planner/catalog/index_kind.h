@@ -3,6 +3,7 @@
 #define CAIRN_PLANNER_CATALOG_INDEX_KIND_H
 
 #include "planner/catalog/catalog.h"
+#include "types/func/library_version.h"
 #include "types/index/index_class.h"
 
 static inline uint32_t index_method(const struct cat_index *x)
@@ -20,7 +21,7 @@ uint32_t index_item_class(const struct cat_index *x, uint32_t k);
 enum { INDEX_STAMP_GRID = 1 };
 /* Returns the argument of item_support_of for the stored entries of key part `k`. */
 uint32_t index_stored_class(const struct cat_index *x, uint32_t k);
-/* Returns whether key part `k` gets INDEX_STAMP_GRID when it is built under cluster version 14. */
+/* Returns whether key part `k` gets INDEX_STAMP_GRID when it is built. */
 bool index_may_use_grid(const struct cat_index *x, uint32_t k);
 /* Returns the number of the extension that the operator class of key part `k` requires, or 0 if it
  * requires none. */
@@ -36,6 +37,9 @@ uint8_t index_choose_rebuilt_form(const struct cat_index *x);
 int64_t index_option_int(const struct cat_index *x, const char *name);
 
 bool index_has_expressions(const struct cat_index *x);
+/* Returns what this node may do with the index, by its library stamp and the version of its
+ * results. It loads the libraries, and may wait. */
+enum library_fit index_library_fit(const struct cat_index *x, struct arena *arena);
 /* Returns true if the index is unique and has neither a predicate nor expressions, so that a
  * foreign key can reference it. */
 bool index_is_key(const struct cat_index *x);

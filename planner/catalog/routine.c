@@ -145,9 +145,8 @@ struct datum routine_call_encode(const struct routine_call *call, struct arena *
         buf_put_svarint(&out, call->columns[i].typmod);
         buf_put_sized(&out, call->columns[i].name, strlen(call->columns[i].name) + 1);
     }
-    /* The flag lies above the 32 bits that nodes of cluster version 14 read. */
-    if (call->collation || call->keeps_results)
-        buf_put_varint(&out, (uint64_t)call->keeps_results << 32 | call->collation);
+    if (call->collation)
+        buf_put_varint(&out, call->collation);
     struct datum bytes = datum_bytes(out.data, (uint32_t)out.len);
     bytes = datum_copy(&bytes, arena);
     buf_done(&out);
@@ -191,9 +190,7 @@ bool routine_call_decode(const struct bytes_view *bytes, struct arena *arena,
         out->columns[i].typmod = (int32_t)buf_take_svarint(&r);
         out->columns[i].name = take_name(&r, arena);
     }
-    uint64_t flag_and_collation = buf_reader_left(&r) ? buf_take_varint(&r) : 0;
-    out->collation = (uint32_t)flag_and_collation;
-    out->keeps_results = flag_and_collation > UINT32_MAX;
+    out->collation = buf_reader_left(&r) ? (uint32_t)buf_take_varint(&r) : 0;
     return !r.bad && !buf_reader_left(&r);
 }
 

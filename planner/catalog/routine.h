@@ -2,7 +2,7 @@
  *
  * A routine is an object of CLASS_PROC whose signature is the list of its input types. Its body is
  * parsed when it runs (server/routine). A RETURN or BEGIN ATOMIC body is stored text
- * (planner/bind/bound_body.h), and any other is kept as written. A trigger is an object of
+ * (planner/bind/stored/bound_body.h), and any other is kept as written. A trigger is an object of
  * CLASS_TRIGGER that has its table as both parent and namespace. Aggregates and operators are
  * routines without a body. An aggregate is executed as an array_agg of its argument rows, followed
  * by a call that folds the array with the transition function.
@@ -47,9 +47,6 @@ struct cat_function {
     bool strict, returns_set, security_definer, leakproof;
     /* True if the body was written as RETURN or BEGIN ATOMIC instead of as a string. */
     bool sql_body;
-    /* True if the routine was created at cluster version 13 or later. The variables of an older one
-     * have neither collations nor domains, because stored data may depend on its results. */
-    bool has_full_types;
     uint32_t language;
     uint32_t result;
     float cost, rows;
@@ -165,9 +162,6 @@ struct routine_call {
     uint32_t n_columns;
     struct routine_column *columns;
     uint32_t collation; /* The common collation of the arguments, or 0 for the default. */
-    /* The function is not IMMUTABLE, but stored data may depend on this call of it. Its body is
-     * bound as its caller is (bind_must_keep_results). */
-    bool keeps_results;
 };
 
 struct datum routine_call_encode(const struct routine_call *call, struct arena *arena);

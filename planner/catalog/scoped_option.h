@@ -1,6 +1,6 @@
 /* scoped_option.h: options that are stored with a relation but describe a part of it.
  *
- * They have the form "scope.name=value" and exist since cluster version 13. They are not among the
+ * They have the form "scope.name=value". They are not among the
  * relation's own reloptions. */
 #ifndef CAIRN_PLANNER_CATALOG_SCOPED_OPTION_H
 #define CAIRN_PLANNER_CATALOG_SCOPED_OPTION_H

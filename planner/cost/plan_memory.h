@@ -21,14 +21,14 @@ enum { TRIAL_RUNS_MAX = 5, TRIAL_CALLS_MAX = 16, TRIALS_MAX = 6, MEMORY_TEXT_BYT
 
 /* The numbers of these enums are stored. */
 enum candidate_kind { CANDIDATE_FALLBACK, CANDIDATE_FIRST, CANDIDATE_KINDS };
-enum fallback_origin {
+enum fallback_origin : uint8_t {
     FALLBACK_RESCUE,
     FALLBACK_PROPOSAL,
     FALLBACK_EARLIER,
     FALLBACK_FORMULAS, /* The plan of `cost_model = analytic`. */
     FALLBACK_ORIGINS
 };
-enum time_kind {
+enum time_kind : uint8_t {
     TIME_UNKNOWN,
     TIME_COLD,     /* It read from disk or was disturbed, so a second run may be much faster. */
     TIME_FAILED,   /* The run raised an error that another plan might avoid. */
@@ -38,7 +38,7 @@ enum time_kind {
 };
 
 struct run_time {
-    uint8_t kind; /* enum time_kind */
+    enum time_kind kind;
     float us;
 };
 
@@ -63,7 +63,7 @@ struct plan_trial {
     float least_us, unfinished_us;
     uint8_t value_count;
     /* The remaining fields up to `pause_runs` describe the fallback. */
-    uint8_t origin;        /* enum fallback_origin */
+    enum fallback_origin origin;
     float expected_us;     /* It stands in for its time until it has run. */
     uint8_t winner;        /* The plan that is reported as the faster one. */
     bool is_judged;        /* Measurements have chosen `winner`. */

@@ -6,8 +6,7 @@
  *                then times
  *     times      0 count, 1 microseconds as floats of 4 bytes
  *
- * A trial of version 2 has the fields that put_trial writes. Earlier releases read only version 1,
- * so pins keep that version:
+  * A trial of version 2 has the fields that put_trial writes. Stored pins can have version 1:
  *
  *     trial      0 state, 1 winner, 2 runs left, 6 node, 10 data version, 18 former plan ID,
  *                26 time of the change, 34 saved time, 42 former time, 46 times of the drift,
@@ -15,7 +14,7 @@
  */
 #include "planner/cost/plan_memory_codec.h"
 
-enum { OLD_VERSION = 1, VERSION = 2 };
+enum { FIRST_VERSION = 1, VERSION = 2 };
 enum old_candidate { OLD_PROPOSED, OLD_FORMULAS, OLD_EARLIER, OLD_CANDIDATES };
 enum { OLD_STATE_DECIDED = 2, OLD_DRIFT_MAX = 2 };
 
@@ -92,19 +91,6 @@ void plan_memory_encode(const struct plan_memory *memory, struct buf *out)
     put_head(out, VERSION, memory);
     for (uint32_t i = 0; i < memory->trial_count; i++)
         put_trial(out, &memory->trials[i]);
-}
-
-void plan_memory_encode_pin(const struct plan_memory *pin, struct buf *out)
-{
-    enum { BYTES_BEFORE_CHANGE = 26, BYTES_AFTER_CHANGE = 13 };
-    static const uint8_t zeros[BYTES_BEFORE_CHANGE];
-    put_head(out, OLD_VERSION, pin);
-    buf_put(out, zeros, BYTES_BEFORE_CHANGE);
-    buf_put_le64(out, pin->trials->changed_at_us);
-    buf_put(out, zeros, BYTES_AFTER_CHANGE);
-    put_candidate(out, &pin->trials->candidates[CANDIDATE_FALLBACK]);
-    for (uint32_t kind = OLD_FORMULAS; kind < OLD_CANDIDATES; kind++)
-        put_candidate(out, &(struct trial_candidate){0});
 }
 
 static uint8_t take_at_most(struct buf_reader *in, uint8_t max)
@@ -213,7 +199,7 @@ bool plan_memory_decode(const uint8_t *bytes, size_t size, struct plan_memory *o
     out->trial_count = 0;
     out->text[0] = 0;
     uint8_t version = buf_take_u8(&in);
-    if (version != VERSION && version != OLD_VERSION)
+    if (version != VERSION && version != FIRST_VERSION)
         return false;
     out->db_oid = buf_take_le32(&in);
     out->role_oid = buf_take_le32(&in);

@@ -6,8 +6,6 @@
 #include "planner/cost/plan_memory.h"
 
 void plan_memory_encode(const struct plan_memory *memory, struct buf *out);
-/* Encodes a pin, which has one trial, so that every release can read it. */
-void plan_memory_encode_pin(const struct plan_memory *pin, struct buf *out);
 /* Returns false, and leaves *out without trials and text, if the bytes are malformed. */
 bool plan_memory_decode(const uint8_t *bytes, size_t size, struct plan_memory *out);
 

@@ -61,7 +61,7 @@ static struct expr *find_target(const struct ordered_read *r, const struct query
 static bool may_stream(const struct ordered_read *r, const struct query *q)
 {
     if (q->has_agg || q->has_window || q->has_srf || q->distinct || q->n_sort > r->n_order ||
-        q->locks || (q->set && (q->set != SET_UNION_ALL || r->p->opt->has_older_nodes)))
+        q->locks || (q->set && q->set != SET_UNION_ALL))
         return false;
     for (uint32_t i = 0; i < q->n_sort; i++) /* Another key would decide the order of ties. */
         if (!order_key_is_moved(q->targets[q->sort[i].target].expr, r->order[i].expr,

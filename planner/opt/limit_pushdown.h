@@ -34,7 +34,7 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
                      struct limit_fallback *fallback, struct err *err) MUST_CHECK;
 /* Chooses between `page`, which is built on the result of plan_rows_needed, and `all`, which has
  * the same columns and is built on fallback->rows. The result may be a page trial, which runs
- * `page` for a part of the time that `all` needs (executor/op/page_trial.h). */
+ * `page` for a part of the time that `all` needs (executor/op/scan/page_trial.h). */
 struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct pnode *page,
                                 struct pnode *all, const struct limit_fallback *fallback);
 /* `firsts` is the result of plan_extremes, with one row for each min or max. Gives a budget to each

@@ -55,7 +55,7 @@ struct route {
     /* The number of the row buffer from which the branches' writing operators read their rows. */
     uint32_t slot;
     struct expr *oid;
-    uint8_t order;      /* enum plan_route_order */
+    enum plan_route_order order;
     uint16_t n_carried; /* See plan_route.n_carried. */
     uint32_t n_ways;
     struct route_way *ways;

@@ -178,8 +178,7 @@ static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, 
 static bool should_merge(const struct scan *s, struct pnode *const *scans, uint32_t n)
 {
     double ordered_rows = 0, other_rows = 0;
-    if (!s->n_order || !s->p->limit || (s->has_exact_limit && !s->is_sequential) ||
-        s->p->opt->has_older_nodes)
+    if (!s->n_order || !s->p->limit || (s->has_exact_limit && !s->is_sequential))
         return false;
     bool may_sort = true;
     for (uint32_t i = 0; i < s->n_order; i++)

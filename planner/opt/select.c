@@ -453,7 +453,7 @@ static int make_bound(struct planner *p, const struct window_spec *w, bool end,
         rc = coerce_to(p->b, by, TYPE_NUMERIC, -1, COERCE_IMPLICIT, &by, err);
     if (rc == 0)
         rc = call_oper(p, less ? "-" : "+", w->range_key, by, out, err);
-    bool has_infinity = has_nan || (by->type == TYPE_INTERVAL && !p->opt->has_older_nodes);
+    bool has_infinity = has_nan || by->type == TYPE_INTERVAL;
     if (rc || !has_infinity)
         return rc;
     const char *casts = bind_enter_stored(p->b, NULL); /* Version 15 refuses the guard's input. */

@@ -138,7 +138,7 @@ struct plan_result_column {
     int32_t typmod;
     uint32_t table_oid; /* 0 = not a plain column */
     int32_t attnum;
-    /* Each may be 0. Only the gateway reads these, because plans of earlier releases lack them. */
+    /* Each may be 0. Only the gateway reads these, so they are not serialized. */
     uint32_t domain, collation;
 };
 

@@ -5,11 +5,16 @@
 
 #include "planner/plan/plan.h"
 
-enum plan_search_kind { PLAN_SEARCH_ITEMS, PLAN_SEARCH_AND, PLAN_SEARCH_OR, PLAN_SEARCH_CTID };
+enum plan_search_kind : uint8_t {
+    PLAN_SEARCH_ITEMS,
+    PLAN_SEARCH_AND,
+    PLAN_SEARCH_OR,
+    PLAN_SEARCH_CTID
+};
 
 /* An index search, or an AND or OR of searches. Its result is a set of table keys. */
 struct plan_search {
-    uint8_t kind; /* enum plan_search_kind */
+    enum plan_search_kind kind;
     /* For AND and OR, the offsets of the operands, each a struct plan_search. */
     struct plan_list parts;
     /* The remaining fields are for PLAN_SEARCH_ITEMS, which finds the rows for which `key oper
@@ -74,16 +79,16 @@ struct plan_exclusion {
     plan_off conflict;
 };
 
-enum plan_exclusion_kind { PLAN_EXCLUDE_OTHER, PLAN_EXCLUDE_EQUAL, PLAN_EXCLUDE_OVERLAP };
+enum plan_exclusion_kind : uint8_t { PLAN_EXCLUDE_OTHER, PLAN_EXCLUDE_EQUAL, PLAN_EXCLUDE_OVERLAP };
 
 struct plan_exclusion_key {
-    uint8_t kind; /* enum plan_exclusion_kind. PLAN_EXCLUDE_OVERLAP is used only for ranges. */
+    enum plan_exclusion_kind kind; /* PLAN_EXCLUDE_OVERLAP is used only for ranges. */
     uint32_t type_oid, class_oid;
     uint32_t column; /* For a temporal key, the column's position in the full row. */
     plan_off oper;   /* The name of the operator. */
 };
 
-enum plan_fill_mode {
+enum plan_fill_mode : uint8_t {
     PLAN_FILL_ALL,   /* Fill the table and all its indexes, which only this transaction can see. */
     PLAN_FILL_INDEX, /* Fill only an index. The table already has the rows. */
     /* Fill an index that other transactions also write. This uses ordinary writes, and some entries
@@ -104,7 +109,7 @@ struct plan_fill {
     struct plan_op op;
     /* A struct plan_target in which only the row layout and the indexes are filled in. */
     plan_off target;
-    uint8_t mode; /* enum plan_fill_mode */
+    enum plan_fill_mode mode;
 };
 
 #endif

@@ -99,8 +99,8 @@ struct plan_scan {
 struct plan_either {
     struct plan_op op;
     uint32_t entries_max;
-    /* If this is positive, the operator is a page trial instead (executor/op/page_trial.h). The
-     * scans and joins of children[0] may then return this share of their estimated rows. */
+    /* If this is positive, the operator is a page trial instead (executor/op/scan/page_trial.h).
+     * The scans and joins of children[0] may then return this share of their estimated rows. */
     float trial_share;
     plan_off switch_program; /* A Boolean value without column inputs, or 0. */
 };
@@ -271,8 +271,8 @@ enum plan_join_key_form {
     PLAN_JOIN_KEY_CONDITION, /* The row has this key only if the value is true. */
 };
 
-/* A key of a join by alternatives (executor/op/join_alternatives.h). The join's condition implies
- * that a key of the left row equals a key of the right row with the same `alternative`. */
+/* A key of a join by alternatives (executor/op/join/join_alternatives.h). The join's condition
+ * implies that a key of the left row equals a key of the right row with the same `alternative`. */
 struct plan_join_key {
     plan_off program;  /* It reads the columns of children[side]. */
     uint32_t type_oid; /* The type of the value, or of an array's elements. */
@@ -280,7 +280,7 @@ struct plan_join_key {
     uint16_t form; /* enum plan_join_key_form */
 };
 
-/* The bounds by which a join searches its right rows (executor/op/join_range.h). The condition
+/* The bounds by which a join searches its right rows (executor/op/join/join_range.h). The condition
  * implies right <= left for the first bound, and right >= left for the second. */
 struct plan_join_range {
     struct plan_join_bound bounds[2];

@@ -25,7 +25,7 @@ struct plan_route_way {
 
 /* How many rows a writer receives at once. The executor uses a stricter order if RETURNING or a
  * volatile function would reveal the difference. */
-enum plan_route_order {
+enum plan_route_order : uint8_t {
     PLAN_ROUTE_PHASES, /* All rows of the statement, one branch after another. */
     PLAN_ROUTE_GROUPS, /* All rows of one batch that belong to the branch. */
     PLAN_ROUTE_RUNS,   /* Consecutive rows that belong to the branch. */
@@ -35,7 +35,7 @@ enum plan_route_order {
 struct plan_route {
     struct plan_op op;
     uint16_t slot, oid;
-    uint8_t order; /* enum plan_route_order */
+    enum plan_route_order order;
     /* Whether the branches are the DELETE, UPDATE and INSERT actions of a MERGE. Their
      * statement-level triggers fire even if they receive no rows. */
     bool is_merge;

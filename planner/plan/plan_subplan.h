@@ -32,7 +32,7 @@ struct plan_subplan_entry {
 };
 
 /* The entry of any other kind than PLAN_SUB_GROUPED. Only the gateway reads its further fields,
- * because plans of earlier releases lack them. */
+ * so they are not serialized. */
 struct plan_subplan_counted {
     struct plan_subplan_entry entry;
     float asked_est;      /* The rows that ask for its value, or 0 if no expression calls it. */

@@ -8,7 +8,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/bind/bind_returning.h"
-#include "planner/bind/bind_virtual.h"
+#include "planner/bind/stored/bind_virtual.h"
 #include "planner/bind/write_view.h"
 #include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/decorrelation.h"

@@ -56,7 +56,6 @@ struct call {
     struct intmap staged; /* Maps the ID of each that is not in the catalog to its schema. */
     struct restore_call *restore; /* It is NULL before the first request of a restore. */
     struct standby_call *standby; /* It is NULL before the first request of a standby. */
-    bool has_origins;             /* The last OPEN has listed BACKUP_ORIGINS. */
     bool has_ended;
     bool has_key;          /* The client has said that it encrypts what it reads. */
     bool is_audited;       /* True once this backup has been written to the audit log. */
@@ -109,17 +108,15 @@ static void put_tables(struct call *c)
 {
     for (size_t i = 0; i < CATALOG_TABLE_COUNT; i++)
         put_table(&c->answer, catalog_storage_schema(catalog_tables[i]), "");
-    if (c->has_origins)
-        put_table(&c->answer, job_store_schema(), "");
+    put_table(&c->answer, job_store_schema(), "");
     put_user_tables(c, NULL, &c->answer);
 }
 
-/* Appends what only the response to OPEN_HELD has. The estimates are in the order of put_tables. */
+/* Appends what the client needs for a round. The estimates are in the order of put_tables. */
 static void put_round(struct call *c)
 {
     struct buf estimates = {0};
-    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT + c->has_origins;
-         i-- > 0;) {
+    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT + 1; i-- > 0;) {
         uint64_t rows = 0, bytes = 0;
         if (i < c->sources.tables.entry_count) {
             const struct backup_source *table = c->sources.tables.entries[i].value;
@@ -171,26 +168,6 @@ static int find_now(struct call *c, hlc_time *now, struct err *err)
     if (!rc)
         *now = read.read_ts;
     return rc;
-}
-
-static bool allows_holds(const struct call *c)
-{
-    return store_level(c->s->node->store) >= BACKUP_HOLD_LEVEL;
-}
-
-static bool allows_bounds(const struct call *c)
-{
-    return store_level(c->s->node->store) >= VERSION_GAPS_LEVEL;
-}
-
-static bool allows_indexes(const struct call *c)
-{
-    return store_level(c->s->node->store) >= BACKUP_INDEX_LEVEL;
-}
-
-static bool allows_parts(const struct call *c)
-{
-    return store_level(c->s->node->store) >= KV_RANGE_LEVEL;
 }
 
 /* Registers the offered tables that the catalog lacks, and appends them to `out`. */
@@ -263,13 +240,9 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
     hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in);
     bool has_indexes = request == BACKUP_ASK_OPEN_INDEXED;
-    bool is_held = has_indexes || request == BACKUP_ASK_OPEN_HELD;
-    bool needs_all =
-        request == BACKUP_ASK_OPEN_HELD ? !buf_take_u8(in) : request != BACKUP_ASK_OPEN_AVAILABLE;
+    bool needs_all = has_indexes || !buf_take_u8(in);
     bool is_partial = !needs_all && buf_take_u8(in);
-    bool is_allowed = (!is_held || allows_holds(c)) && (!has_indexes || allows_indexes(c)) &&
-                      (needs_all || store_level(c->s->node->store) >= BACKUP_PARTIAL_LEVEL);
-    if (in->bad || c->restore || !is_allowed)
+    if (in->bad || c->restore)
         return refuse_request(err);
     if (!c->keeper && !c->has_key && encryption_rule_check_plain_backup(c->task, c->s->node, err))
         return err->code;
@@ -296,18 +269,16 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     if (is_partial)
         buf_put(&c->passed_over, c->unavailable.data, c->unavailable.len);
     /* The sources must wait for the same schema changes as the READ of the objects will. */
-    struct backup_sources_request wanted = {
-        c->keeper, &c->passed_over, floor, c->ts, is_held && !c->passed_over.len, has_indexes};
+    struct backup_sources_request wanted = {c->keeper, &c->passed_over,     floor,
+                                            c->ts,     !c->passed_over.len, has_indexes};
     if (backup_sources_read(c->task, &c->sources, &wanted, err))
         return err->code;
-    c->has_origins = store_level(c->s->node->store) >= BACKUP_ORIGINS_LEVEL;
 
     buf_put_le64(&c->answer, c->ts);
     buf_put_le64(&c->answer, c->sources.from);
     if (!needs_all)
         put_unavailable(c);
-    if (is_held)
-        put_round(c);
+    put_round(c);
     if (has_indexes && put_origin(c, err))
         return err->code;
     put_tables(c);
@@ -442,8 +413,7 @@ static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark,
     struct read reads[BACKUP_LANES_MAX];
     uint32_t count = 0;
     for (; buf_reader_left(in); count++)
-        if (count == BACKUP_LANES_MAX || !allows_holds(c) ||
-            !take_read(c, in, mark, &reads[count]) ||
+        if (count == BACKUP_LANES_MAX || !take_read(c, in, mark, &reads[count]) ||
             (has_ends && !take_end(in, &reads[count].range)))
             return refuse_request(err);
 
@@ -466,7 +436,7 @@ static void put_splits(struct buf *out, struct kv_ranges tablets)
 
 static int serve_splits(struct call *c, struct err *err)
 {
-    if (!c->keeper || !allows_parts(c))
+    if (!c->keeper)
         return refuse_request(err);
 
     struct arena arena;
@@ -493,7 +463,7 @@ static int serve_splits(struct call *c, struct err *err)
 static int serve_leaders(struct call *c, struct buf_reader *in, struct err *err)
 {
     const struct sql_node *node = c->s->node;
-    if (!c->keeper || !allows_parts(c))
+    if (!c->keeper)
         return refuse_request(err);
 
     size_t begun = buf_begin_sized(&c->answer);
@@ -521,7 +491,7 @@ static int serve_delegate(struct call *c, struct buf_reader *in, struct err *err
 {
     uint32_t to = buf_take_le32(in);
     bool is_member = node_set_has(store_nodes(c->s->node->store), to);
-    if (in->bad || !is_member || c->restore || !allows_parts(c))
+    if (in->bad || !is_member || c->restore)
         return refuse_request(err);
 
     c->has_delegated = true;
@@ -572,8 +542,7 @@ static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
 {
     struct history_hold hold;
     bool is_intact = false;
-    if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c) ||
-        (hold.keeps_indexes && !allows_indexes(c)) || (hold.is_bounded && !allows_bounds(c)))
+    if (!history_hold_take(in, &hold) || c->restore)
         return refuse_request(err);
 
     struct buf skipped = {0};
@@ -586,7 +555,7 @@ static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
 
 static int serve_bound(struct call *c, struct err *err)
 {
-    if (!c->keeper || !allows_bounds(c))
+    if (!c->keeper)
         return refuse_request(err);
     kv_history_bound(c->keeper, c->ts);
     return 0;
@@ -623,7 +592,7 @@ static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
     struct note note = {.call = c};
     size_t len;
     const uint8_t *place = buf_take_sized(in, &len);
-    if (!place || !c->ts || store_level(c->s->node->store) < BACKUP_NOTE_LEVEL)
+    if (!place || !c->ts)
         return refuse_request(err);
     memcpy(note.place, place, len < sizeof note.place ? len : sizeof note.place - 1);
     core_call(c->task, c->s->node->runtime->cores[0], TASK_TXN, take_note, &note);
@@ -644,7 +613,7 @@ static bool needs_final_round(const struct call *c)
 
 static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
 {
-    if (!c->keeper || !allows_indexes(c))
+    if (!c->keeper)
         return refuse_request(err);
     if (request == BACKUP_ASK_READ_MARKED)
         return serve_read_held(c, in, buf_take_le64(in), false, err);
@@ -662,7 +631,7 @@ static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in,
 static int serve_streams(struct call *c, uint8_t request, struct buf_reader in, struct err *err)
 {
     struct sql_node *node = c->s->node;
-    if (c->keeper || c->restore || store_level(node->store) < STREAM_HANDOVER_LEVEL)
+    if (c->keeper || c->restore)
         return refuse_request(err);
     if (request == BACKUP_ASK_STAGE_STREAMS)
         return node->replication->stage_streams(c->task, node, in, err);
@@ -682,7 +651,7 @@ static int serve(struct call *c, struct err *err)
     c->may_defer = request == BACKUP_ASK_READ_SOME;
     if (c->may_defer)
         request = buf_take_u8(&in);
-    if (c->may_defer && (!allows_parts(c) || !reads_lanes(request)))
+    if (c->may_defer && !reads_lanes(request))
         return refuse_request(err);
 
     if (standby_call_serves(request) && !c->keeper && !c->restore) {
@@ -695,17 +664,15 @@ static int serve(struct call *c, struct err *err)
     switch (request) {
     case BACKUP_ASK_HELLO:
         return serve_hello(c, &in);
-    case BACKUP_ASK_OPEN:
     case BACKUP_ASK_OPEN_HELD:
     case BACKUP_ASK_OPEN_INDEXED:
-    case BACKUP_ASK_OPEN_AVAILABLE:
         return serve_open(c, request, &in, err);
     case BACKUP_ASK_READ:
         return serve_read(c, &in, err);
     case BACKUP_ASK_READ_HELD:
         return serve_read_held(c, &in, 0, false, err);
     case BACKUP_ASK_READ_PARTS:
-        return allows_parts(c) ? serve_read_held(c, &in, 0, true, err) : refuse_request(err);
+        return serve_read_held(c, &in, 0, true, err);
     case BACKUP_ASK_SPLITS:
         return serve_splits(c, err);
     case BACKUP_ASK_LEADERS:

@@ -85,8 +85,7 @@ static void send_events(struct task *task, struct backup_scheduler *b, struct ba
 {
     const struct store *store = b->node->store;
     struct buf record = {0};
-    if (store_level(store) < KV_LEVEL_OPERATIONS ||
-        (!s->is_unsent && env_mono_ns(task->env) < b->gossip_ns))
+    if (!s->is_unsent && env_mono_ns(task->env) < b->gossip_ns)
         return;
     b->gossip_ns = env_mono_ns(task->env) + GOSSIP_S * SECOND_NS;
     b->gossip_node = next_live_node(store, b->gossip_node ? b->gossip_node : store_node_id(store));
@@ -351,8 +350,7 @@ static void release_if_unscheduled(struct task *task, struct backup_scheduler *b
     const struct store *store = b->node->store;
     bool is_intact, has_schedule = backup_status_get(b->node)->schedule_hash;
     struct err ignored; /* The holds expire by themselves. */
-    if (b->had_schedule && !has_schedule && store_level(store) >= BACKUP_HOLD_LEVEL &&
-        next_live_node(store, 0) == store_node_id(store))
+    if (b->had_schedule && !has_schedule && next_live_node(store, 0) == store_node_id(store))
         (void)!kv_hold_set(task, b->node->kv, &(struct history_hold){.supersedes = true},
                            &(struct buf){0}, &is_intact, &ignored);
     b->had_schedule = has_schedule;

@@ -7,6 +7,7 @@
 #include "base/runtime/task.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
+#include "server/upgrade/repair/login_syntax.h"
 #include "types/type/type.h"
 
 enum { COLUMN_BODY = 3, TICK_OBJECT = 100 };
@@ -101,6 +102,8 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
     while (!rc && history_take(versions, &v)) {
         struct cat_object *obj = NULL;
         rc = backup_view_decode(task, &v, &obj, err);
+        if (obj && obj->class_oid == CLASS_CLUSTER)
+            (void)login_syntax_repair(obj);
         if (obj && obj->relation && !backup_view_is_sound(obj->relation))
             rc = fail_malformed(err);
         else if (obj)

@@ -2,7 +2,7 @@
  *
  * A worker is a child process with the node's own schedule and environment, so no secret leaves a
  * node. It lives as long as the request that has started it. The request is the assignment, which
- * only cairnctl interprets, and the response is the name of the data file. It needs KV_RANGE_LEVEL.
+ * only cairnctl interprets, and the response is the name of the data file.
  */
 #ifndef CAIRN_SERVER_BACKUP_BACKUP_WORKER_H
 #define CAIRN_SERVER_BACKUP_BACKUP_WORKER_H

@@ -3,7 +3,7 @@
  *     request    0  u8 whether to suspend commits    1  u64 the timestamp that is due, or 0
  *     response   0  u8 whether the node stays        1  u64 the timestamp of its drain, or 0
  *
- * The request needs ONE_WRITER_LEVEL. A suspension ends unless the request is repeated.
+ * A suspension ends unless the request is repeated.
  */
 #include "server/backup/last_round.h"
 
@@ -202,8 +202,7 @@ void last_round_run(struct task *task, struct last_round *round)
     round->is_stopping = true;
     bool has_archive = s->schedule.has_indexes && backup_status_event(s, BACKUP_EVENT_SUCCEEDED);
     bool may_commit = atomic_load(&node->role) != CLUSTER_STANDBY && store_has_quorum(node->store);
-    if (!has_archive || !may_commit || store_level(node->store) < ONE_WRITER_LEVEL ||
-        leaves_majority(task, round))
+    if (!has_archive || !may_commit || leaves_majority(task, round))
         return;
 
     kv_counters_write_back(task, node->kv); /* It needs a commit (sequences.md, S27). */

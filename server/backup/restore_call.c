@@ -146,8 +146,7 @@ static int complete_request(struct restore_call *c, struct buf_reader *in, struc
             return err->code;
         task_tick(c->task, (uint32_t)c->view.tables.count);
     }
-    return kv_level_known(c->task, c->s->node->kv, RESTORE_SET_LEVEL, "restore several tables",
-                          err);
+    return 0;
 }
 
 static int plan(struct restore_call *c, struct buf_reader *in, struct err *err)
@@ -166,21 +165,6 @@ static int plan(struct restore_call *c, struct buf_reader *in, struct err *err)
         restore_open(c->task, c->s, request, &c->restore, err))
         return err->code;
     c->phase = PLANNED;
-    return 0;
-}
-
-/* The client of this request prints no notes, so an omitted index becomes a warning. */
-static int serve_older_plan(struct restore_call *c, struct buf_reader *in, struct err *err)
-{
-    char note[600];
-    if (plan(c, in, err))
-        return err->code;
-    struct buf_reader notes =
-        buf_reader_of(c->restore->plan.notes.data, c->restore->plan.notes.len);
-    while (buf_reader_left(&notes) && take_text(&notes, note, sizeof note))
-        if (strncmp(note, "index ", strlen("index ")) == 0)
-            session_notice(c->s, "WARNING", ERR_INSUFFICIENT_PRIVILEGE, "%s", note);
-    put_tables(c);
     return 0;
 }
 
@@ -585,7 +569,6 @@ static const struct {
     int (*serve)(struct restore_call *c, struct buf_reader *in, struct err *err);
 } handlers[] = {
     {BACKUP_ASK_OBJECTS, COLLECTING, false, serve_objects},
-    {BACKUP_ASK_PLAN, COLLECTING, false, serve_older_plan},
     {BACKUP_ASK_BEGIN, PLANNED | LOADING, false, serve_begin},
     {BACKUP_ASK_ROWS, BEGUN, false, serve_rows},
     {BACKUP_ASK_INDEX, BEGUN, false, serve_index},
@@ -624,8 +607,6 @@ int restore_call_serve(struct restore_call *c, uint8_t request, struct buf_reade
     for (size_t i = 0; i < sizeof handlers / sizeof *handlers; i++) {
         if (handlers[i].request != request || !(handlers[i].phases & c->phase))
             continue;
-        if (request >= RESTORE_ASK_FIND && !job_is_available(c->s->node))
-            return err_set(err, ERR_CANNOT_CONNECT_NOW, "this node does not run jobs yet");
         *has_ended = handlers[i].ends;
         return handlers[i].serve(c, in, err);
     }

@@ -30,7 +30,7 @@ enum phase { UNCLAIMED = 1, CLAIMED = 2, COLLECTING = 4, LOADING = 8, APPLYING =
 struct hurry {
     uint64_t number, expiry_us;
     hlc_time until, since;
-    uint8_t aim; /* An enum standby_aim. */
+    enum standby_aim aim;
 };
 
 struct standby_call {
@@ -227,7 +227,6 @@ static int serve_follow(struct standby_call *c, struct buf_reader *in, struct er
         utf8_valid_prefix(c->state.source, strlen(c->state.source)) != strlen(c->state.source))
         return standby_refuse_request(err);
     if (backup_schedule_parse(c->state.source, source, err) ||
-        kv_level_known(sb->task, sb->s->node->kv, CLUSTER_ROLE_LEVEL, "follow an archive", err) ||
         job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
         standby_take_over(sb, err) || ddl_take_cluster_role(&sb->d, &role, err))
         return err->code;
@@ -254,8 +253,7 @@ static int serve_follow(struct standby_call *c, struct buf_reader *in, struct er
 static int serve_claim(struct standby_call *c, struct buf_reader *in, struct err *err)
 {
     struct standby *sb = &c->sb;
-    if (kv_level_known(sb->task, sb->s->node->kv, CLUSTER_ROLE_LEVEL, "follow an archive", err) ||
-        job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
+    if (job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
         standby_take_over(sb, err) || prepared_recover_discard(&sb->d, err) ||
         standby_load(sb, err) || standby_commit(sb, err) ||
         node_catalog_load(sb->task, sb->s->node, err) || standby_close_stage(sb, err))

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/encoding/backup_wire.h"
 #include "base/encoding/standby_wire.h"
 #include "base/mem.h"
 #include "planner/catalog/cluster_setting.h"
@@ -145,7 +146,7 @@ int standby_step_begin(struct standby *sb, struct buf_reader *in, struct buf *an
     bool are_copied = false;
     if (origin_rows_are_copied(sb->task, sb->s->node, &are_copied, err))
         return err->code;
-    step->has_origins = level >= BACKUP_ORIGINS_LEVEL;
+    step->has_origins = level >= BACKUP_FIRST_WITH_ORIGINS;
     step->replaces_origins = step->is_reload || step->has_origins != are_copied;
 
     /* The staged tables have rows as of the goal, which no other step would undo (SB5). */

@@ -190,7 +190,7 @@ static void keep_borrowing(struct task *task, void *arg)
     while (!task_sleep(task, 2 * POLL_NS, &err)) {
         bool is_waiting = lease->generation && !lease->is_replaced && !lease->is_unconfirmed &&
                           env_boot_ns(task->env) >= lease->until_ns;
-        if (is_waiting && store_level(store) >= ONE_WRITER_LEVEL &&
+        if (is_waiting &&
             node_fan_out(task, "borrow_lease", store_nodes(store), borrow_from, lease, &err))
             return;
     }

@@ -6,7 +6,7 @@
  * A failure of the archive must not stop the primary. A node that has run without interruption
  * therefore renews its lease itself while the watcher has no answer. A node that has started or was
  * paused first waits for the schedule's marker-timeout, unless another node has a lease. It then
- * borrows the rest of that lease (ONE_WRITER_LEVEL). All functions run on core 0.
+ * borrows the rest of that lease. All functions run on core 0.
  *
  *     request    0  u64 generation
  *     response   0  u64 the nanoseconds for which the lease of that generation still lasts, or 0

@@ -595,8 +595,6 @@ void session_host_init(struct session_host *h, struct session *s, const struct c
     h->host.env = s->type_env;
     h->host.env.names = &session_type_names;
     h->host.env.names_ctx = h;
-    h->host.env.has_older_nodes =
-        s->node->store && store_level(s->node->store) < KV_LEVEL_LIVE_DATA;
     h->host.env.now_us = s->txn.start_us;
     h->host.stmt_now_us = statement_us;
     h->host.clock_now = clock_now;

@@ -153,8 +153,7 @@ int host_publication_emit_message(struct task *task, struct host_answer *a, stru
     struct session *s = a->host->session;
     struct kv_journal_position position;
     hlc_time ts = hlc_now(store_hlc(s->node->store));
-    if (session_forbid_recovery(s, "pg_logical_emit_message()", err) ||
-        kv_level_known(task, s->node->kv, JOURNAL_LEVEL, "emit a logical message", err))
+    if (session_forbid_recovery(s, "pg_logical_emit_message()", err))
         return err->code;
     if (a->args[0].u.b) /* A new slot waits for the transactions that have an ID. */
         (void)session_txid(s);

@@ -183,8 +183,6 @@ static int wait_for_nodes(struct task *task, struct sql_node *node, struct err *
 static int compute_or_restart(struct task *task, struct session *s, hlc_time read_ts,
                               struct arena *arena, struct err *err)
 {
-    if (kv_level_known(task, s->node->kv, KV_LEVEL_LIVE_DATA, "list running transactions", err))
-        return err->code;
     int rc = compute(task, s, read_ts, arena, err);
     if (!rc && OPTIMIZATION(running_txids_retry))
         rc = refuse(store_node_id(s->node->store), err);

@@ -154,9 +154,6 @@ static int reset_shared(struct task *task, struct host_answer *a, struct err *er
     if (a->n_args && read_shared_target(arg_text(a, 0), &scope, err))
         return err->code;
     enum reset_scope last = a->n_args ? scope : RESET_CHECKPOINTER;
-    if (last >= RESET_IO &&
-        kv_level_known(task, s->node->kv, HISTORY_LEVEL, "reset these statistics", err))
-        return err->code;
     for (; scope <= last; scope++)
         if (reset_cluster(task, s, scope, (struct record_key){RECORD_RELATION}, err))
             return err->code;
@@ -187,9 +184,6 @@ static int run_reset(struct task *task, struct host_answer *a, enum host_func fu
         filter = (struct record_key){
             .role_oid = arg_oid(a, 0), .db_oid = arg_oid(a, 1), .id = (uint64_t)a->args[2].u.i64};
     }
-    if (scope == RESET_MINMAX && kv_level_known(task, s->node->kv, KV_LEVEL_LIVE_DATA,
-                                                "reset only minimum and maximum times", err))
-        return err->code;
     if (func == HOST_PG_STAT_STATEMENTS_RESET_MINMAX)
         *a->out = datum_i64((int64_t)env_wall_us(task->env) - SQL_EPOCH_US);
     return reset_cluster(task, s, scope, filter, err);

@@ -167,8 +167,7 @@ int host_tablets_call(struct task *task, struct host_answer *a, enum host_func f
     struct request r = {.kv = s->node->kv, .func = func};
     if (!role_is_superuser(a->view, s->role_oid))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to change tablets");
-    if (find_relation(a, &r, err) || (func == HOST_TABLET_MOVE && find_target(a, &r, err)) ||
-        kv_level_known(task, r.kv, KV_RANGE_LEVEL, "split or move a tablet", err))
+    if (find_relation(a, &r, err) || (func == HOST_TABLET_MOVE && find_target(a, &r, err)))
         return err->code;
 
     int rc = encode_key(a, &r, err);

@@ -208,9 +208,8 @@ int tablet_view_add_rows(struct view *v, struct err *err)
 {
     struct session *session = v->session;
     struct listing l = {.view = v, .node = session->node};
-    l.wants_stats = store_level(l.node->store) >= KV_RANGE_LEVEL &&
-                    (view_wants(v, "row_count") || view_wants(v, "bytes") ||
-                     view_wants(v, "reads_per_second") || view_wants(v, "writes_per_second"));
+    l.wants_stats = view_wants(v, "row_count") || view_wants(v, "bytes") ||
+                    view_wants(v, "reads_per_second") || view_wants(v, "writes_per_second");
     session_host_init(&l.host, session, &session->view, 0);
     arena_init(&l.arena, &session->account);
     find_hidden_families(&l);

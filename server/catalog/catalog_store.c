@@ -444,16 +444,13 @@ enum {
     OID_PUBLIC_TEMPLATE1 = 16386
 };
 
-static int create_object(struct task *task, struct kv_txn *txn, struct cluster_birth birth,
-                         uint32_t class_oid, uint32_t oid, uint32_t db_oid, const char *name,
-                         const char *comment, struct err *err)
+static int create_object(struct task *task, struct kv_txn *txn, uint32_t class_oid, uint32_t oid,
+                         uint32_t db_oid, const char *name, const char *comment, struct err *err)
 {
     struct cat_object *obj = cat_object_create(class_oid, oid, db_oid, name);
     obj->owner = OID_ROLE_CAIRN;
     if (comment)
         obj->comment = arena_strdup(obj->arena, comment);
-    if (class_oid == CLASS_DATABASE && birth.cluster_version >= C_LETTERS_LEVEL)
-        database_locale_set(obj, &(struct database_locale){.c_letters = COLLATOR_ASCII});
     if (class_oid == CLASS_ROLE) {
         obj->role = arena_new(obj->arena, struct cat_role);
         *obj->role = (struct cat_role){
@@ -464,8 +461,7 @@ static int create_object(struct task *task, struct kv_txn *txn, struct cluster_b
     return rc;
 }
 
-static int create_first_objects(struct task *task, struct kv_txn *txn, struct cluster_birth birth,
-                                struct err *err)
+static int create_first_objects(struct task *task, struct kv_txn *txn, struct err *err)
 {
     static const struct {
         uint32_t class_oid, oid, db;
@@ -482,7 +478,7 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct cl
          "standard public schema"},
     };
     for (size_t i = 0; i < sizeof first / sizeof *first; i++) {
-        int rc = create_object(task, txn, birth, first[i].class_oid, first[i].oid, first[i].db,
+        int rc = create_object(task, txn, first[i].class_oid, first[i].oid, first[i].db,
                                first[i].name, first[i].comment, err);
         if (rc)
             return rc;
@@ -490,8 +486,7 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct cl
     return 0;
 }
 
-static int create_all(struct task *task, struct kv_txn *txn, struct cluster_birth birth,
-                      struct err *err)
+static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -508,7 +503,7 @@ static int create_all(struct task *task, struct kv_txn *txn, struct cluster_birt
         rc = kv_stmt_begin(task, txn, schemas, 2, NULL, &read, err);
     }
     if (!rc)
-        rc = create_first_objects(task, txn, birth, err);
+        rc = create_first_objects(task, txn, err);
     struct datum counter = datum_i64(CATALOG_COUNTER_OID), next = datum_i64(CATALOG_OID_FIRST_FREE);
     uint8_t result;
     if (!rc)
@@ -543,8 +538,7 @@ static int look_whether_present(struct task *task, struct kv *kv, bool *present,
     return again || *absent ? 0 : rc;
 }
 
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct cluster_birth birth,
-                            struct err *err)
+int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err)
 {
     struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
     for (;;) {
@@ -554,7 +548,7 @@ int catalog_store_bootstrap(struct task *task, struct kv *kv, struct cluster_bir
             return rc;
         if (absent) {
             struct kv_txn *txn = kv_txn_begin(kv, &options);
-            rc = create_all(task, txn, birth, err);
+            rc = create_all(task, txn, err);
             if (!rc)
                 rc = kv_commit(task, txn, NULL, err);
             else

@@ -59,14 +59,8 @@ struct catalog *catalog_news_apply(struct task *task, const struct catalog *know
                                    const struct catalog_news *news);
 void catalog_news_done(struct catalog_news *news);
 
-/* What determines the first objects of a new cluster. */
-struct cluster_birth {
-    uint32_t cluster_version;
-};
-
 /* Creates the fixed storages and the first objects where they are missing. Any number of nodes may
  * try at once. */
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct cluster_birth birth,
-                            struct err *err) MUST_CHECK;
+int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
 
 #endif

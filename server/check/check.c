@@ -8,7 +8,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
 #include "server/check/check_sweep.h"
-#include "server/schema/type/ddl_type_repair.h"
+#include "server/upgrade/repair/copied_types.h"
 #include "storage/kv_replica.h"
 #include "storage/kv_temp.h"
 #include "storage/tablet/store.h"
@@ -45,7 +45,7 @@ static int check_rows(struct check *c, struct err *err)
     if (check_job_begin_step(c) && (check_indexes(c, err) || check_job_end_step(c, err)))
         return err->code;
     if (check_job_begin_step(c) && !check_sweep_has_passed(c, SWEEP_ARRAYS, 0) &&
-        (check_arrays(c, err) || check_job_end_step(c, err)))
+        (check_columns(c, err) || check_job_end_step(c, err)))
         return err->code;
     return check_constraints(c, err);
 }

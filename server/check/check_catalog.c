@@ -3,7 +3,7 @@
 #include "planner/catalog/database.h"
 #include "server/check/check_int.h"
 #include "server/schema/type/ddl_type.h"
-#include "server/schema/type/ddl_type_repair.h"
+#include "server/upgrade/repair/copied_types.h"
 #include "types/type/icu_library.h"
 #include "types/type/module/range.h"
 

@@ -4,12 +4,16 @@
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/older_results.h"
 #include "planner/catalog/relation_part.h"
+#include "planner/catalog/relkind.h"
 #include "server/check/check_sweep.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/constraint/foreign_period.h"
 #include "server/query/portal/portal.h"
 #include "server/session/run_as_owner.h"
+#include "server/upgrade/repair/array_type.h"
+#include "types/type/extension.h"
 
 int check_put_expression(struct check *c, enum check_text form, const char *stored,
                          uint32_t table_oid, struct buf *out, struct err *err)
@@ -237,4 +241,121 @@ int check_constraints(struct check *c, struct err *err)
             return err->code;
     }
     return is_partition(c->table) ? run_step(c, r->n_constraints, err) : 0;
+}
+
+/* ---- the values of columns ---- */
+
+/* Sets *condition to a condition that is true for the rows whose generated value is outdated. */
+static int print_outdated(struct check *c, enum check_text form, const struct cat_column *column,
+                          const char **condition, struct err *err)
+{
+    struct buf text = {0};
+    buf_printf(&text, "c.%s::pg_catalog.text IS DISTINCT FROM (", check_quote(c, column->name));
+    int rc = check_put_expression(c, form, column->generated_expr, c->table->oid, &text, err);
+    buf_put_text(&text, ")::");
+    if (extension_has(column->type_oid))
+        buf_put_text(&text, "pg_catalog.text");
+    else
+        type_format(column->type_oid, column->typmod, &text);
+    buf_put_text(&text, "::pg_catalog.text");
+    *condition = check_take_text(c, &text);
+    return rc;
+}
+
+static int check_generated_column(struct check *c, const struct cat_column *column, struct err *err)
+{
+    const char *condition = NULL;
+    uint64_t count = 0;
+    check_progress(c, "column %s", column->name);
+    if (print_outdated(c, CHECK_TEXT_QUERY, column, &condition, err) ||
+        check_count_rows(c, condition, &count, err))
+        return err->code;
+    if (!count)
+        return 0;
+
+    if (print_outdated(c, CHECK_TEXT_REPAIR, column, &condition, err))
+        return err->code;
+    const char *name = check_quote(c, column->name);
+    const char *what = arena_printf(c->d.arena, "rows whose generated column %s is outdated: %llu",
+                                    name, (unsigned long long)count);
+    const char *repair = arena_printf(c->d.arena, "UPDATE ONLY %s AS c SET %s = DEFAULT WHERE %s;",
+                                      c->table_name, name, condition);
+    check_add_finding(c,
+                      (struct finding){"generated", column->name, what, check_as_owner(c, repair)});
+    return 0;
+}
+
+/* The cast fails for a value outside the domain, so no condition can select these rows. */
+static int check_domain_column(struct check *c, const struct cat_column *column, struct err *err)
+{
+    struct buf text = {0};
+    buf_printf(&text, "c.%s::pg_catalog.text::", check_quote(c, column->name));
+    type_format(column->domain_oid, -1, &text);
+    buf_put_text(&text, " IS NULL");
+
+    uint64_t ignored = 0;
+    int rc = check_count_rows(c, check_take_text(c, &text), &ignored, err);
+    if (rc == ERR_CHECK_VIOLATION)
+        err_set(err, rc,
+                "%s; correct the values, or add the domain's constraint again as NOT VALID",
+                arena_strdup(c->d.arena, err->message));
+    return rc;
+}
+
+/* These values are computed again only after an upgrade, because a user may have replaced a
+ * function on purpose. */
+static int check_older_results(struct check *c, const struct cat_column *column, struct err *err)
+{
+    if (column->dropped || c->table->relation->results == RESULTS_CURRENT)
+        return 0;
+    if (column->generated_expr && !column->is_virtual)
+        return check_generated_column(c, column, err);
+    return column->domain_oid ? check_domain_column(c, column, err) : 0;
+}
+
+static const char *make_array_repair(struct check *c, const struct cat_column *column,
+                                     const char *condition)
+{
+    if (cat_relkind(c->table->relation) == 'm')
+        return arena_printf(c->d.arena, "REFRESH MATERIALIZED VIEW %s;", c->table_name);
+    const char *name = check_quote(c, column->name);
+    const char *value =
+        column->generated_expr ? "DEFAULT" : arena_printf(c->d.arena, "c.%s::text::text[]", name);
+    return check_as_owner(c, arena_printf(c->d.arena, "UPDATE ONLY %s AS c SET %s = %s WHERE %s;",
+                                          c->table_name, name, value, condition));
+}
+
+static int check_array_column(struct check *c, const struct cat_column *column, struct err *err)
+{
+    const char *name = check_quote(c, column->name);
+    const char *condition =
+        array_type_find_wrong(column, arena_printf(c->d.arena, "c.%s", name), c->d.arena);
+    if (!condition)
+        return 0;
+
+    uint64_t count = 0;
+    check_progress(c, "column %s", column->name);
+    int rc = check_count_rows(c, condition, &count, err);
+    if (rc || !count)
+        return rc;
+    const char *what =
+        arena_printf(c->d.arena, "rows whose array in column %s has the wrong element type: %llu",
+                     name, (unsigned long long)count);
+    check_add_finding(
+        c, (struct finding){"array", column->name, what, make_array_repair(c, column, condition)});
+    return 0;
+}
+
+int check_columns(struct check *c, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    for (uint32_t i = 0; !r->unpopulated && i < r->n_columns; i++) {
+        const struct cat_column *column = &r->columns[i];
+        int rc = check_array_column(c, column, err);
+        if (!rc)
+            rc = check_older_results(c, column, err);
+        if (check_skip_on_error(c, column->name, rc, err))
+            return err->code;
+    }
+    return 0;
 }

@@ -135,7 +135,7 @@ int check_indexes(struct check *c, struct err *err) MUST_CHECK;
 /* Returns whether the index is compared by itself, because it can depend on settings. */
 bool check_index_needs_own_scan(struct check *c, const struct cat_index *x);
 int check_constraints(struct check *c, struct err *err) MUST_CHECK;
-int check_arrays(struct check *c, struct err *err) MUST_CHECK;
+int check_columns(struct check *c, struct err *err) MUST_CHECK;
 /* Compares the replicas of every tablet of a table or index. `name` identifies that table or index
  * in the findings. With `is_verified`, the tablets are only counted. */
 int check_replicas(struct check *c, const struct kv_schema *schema, const char *name,

@@ -302,9 +302,8 @@ const struct job_ops check_job_ops = {.run = run, .cleanup = check_sweep_clean_u
 
 bool check_job_is_possible(struct session *s)
 {
-    return job_is_available(s->node) && OPTIMIZATION(check_as_job) && !txn_in_block(s) &&
-           !s->routine_depth && !s->txn.overlay && !kv_txn_wrote(session_kv(s)) &&
-           !object_lock_count(s) && !s->temp.storages;
+    return !txn_in_block(s) && !s->routine_depth && !s->txn.overlay &&
+           !kv_txn_wrote(session_kv(s)) && !object_lock_count(s) && !s->temp.storages;
 }
 
 int check_job_submit(struct check *c, uint32_t table_oid, uint64_t *id, struct err *err)

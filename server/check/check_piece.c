@@ -178,7 +178,7 @@ static int query_next_rows(struct piece *p, struct err *err)
         return rc;
     c->ctids = &ctids;
     if (p->subject->kind == SWEEP_ARRAYS) {
-        rc = check_arrays(c, err);
+        rc = check_columns(c, err);
     } else {
         struct check_step step = check_constraint_step(c, p->subject->at);
         rc = step.run(c, step.subject, err);

@@ -145,10 +145,6 @@ static int save_pin(struct task *task, struct guarded_planning *g, uint64_t quer
     cached_plan_unref(loaded);
     plan_guard_label(s, pin, g->text, g->len);
     g->remark = arena_printf(g->arena, "pinned for query %" PRId64, (int64_t)query_id);
-    if (g->options->has_older_nodes) {
-        plan_guard_save(s, LEARNED_PLAN_PINS, key, pin, NULL, 0);
-        return make_durable(task, s, err);
-    }
     int rc = change_catalog(task, s, query_id, pin, err);
     return rc ? rc : remove_from_store(task, s, key, err);
 }

@@ -97,7 +97,7 @@ void http_serve_nodes(struct sql_node *node)
 
 void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a)
 {
-    /* A message of one byte asks for the summary. Earlier releases send the full status anyway. */
+    /* A message of one byte asks for the summary. */
     static const uint8_t summary = 1;
     char *option;
     node_id to = (node_id)strtoul(r->head.query, &option, 10);

@@ -12,8 +12,7 @@ static bool has_better_node(const struct store *store)
     struct node_set others = node_set_without(store_nodes_serving(store), store_node_id(store));
     for (uint32_t id = 0; (id = node_set_next(others, id));) {
         struct store_report report = store_report_of(store, id);
-        bool has_trouble = report.disk_full || store_node_drains(store, id) ||
-                           (store_level(store) >= NODE_CONDITION_LEVEL && !report.serves_all);
+        bool has_trouble = report.disk_full || store_node_drains(store, id) || !report.serves_all;
         if (store_node_alive(store, id) && !has_trouble)
             return true;
     }
@@ -23,9 +22,7 @@ static bool has_better_node(const struct store *store)
 /* Full disks and missing libraries tend to hit all nodes, which can then still serve some work. */
 static bool repels_clients(const struct sql_node *node, enum trouble_kind kind)
 {
-    if (kind == TROUBLE_ICU)
-        return store_level(node->store) >= NODE_CONDITION_LEVEL && has_better_node(node->store);
-    if (kind == TROUBLE_DISK_FULL)
+    if (kind == TROUBLE_ICU || kind == TROUBLE_DISK_FULL)
         return has_better_node(node->store);
     return trouble_hinders_clients(kind);
 }

@@ -69,8 +69,6 @@ struct job_spec {
     size_t arguments_len;
 };
 
-/* Returns true if the cluster version allows jobs. */
-bool job_is_available(const struct sql_node *node);
 /* Creates a job in the session's transaction, so the job exists only if that commits. A DDL
  * statement stores *id in command_result.job_id and returns. The dispatcher then commits and calls
  * job_attend. Temporary objects cannot have jobs, because no other session sees them. */
@@ -164,8 +162,7 @@ int job_for_each(struct task *task, struct job *job, uint32_t count, job_unit_fn
 
 /* Creates a job beside the session's transaction, and calls `run` within that transaction in place
  * of the kind's function. `run` ends with job_complete, and undoes its own changes if it fails. The
- * job succeeds if those changes commit, and is never paused or resumed. It needs
- * REWRITE_BOUND_LEVEL. */
+ * job succeeds if those changes commit, and is never paused or resumed. */
 int job_run_in_transaction(struct task *task, struct session *s, const struct job_spec *spec,
                            job_step_fn *run, void *arg, struct err *err) MUST_CHECK;
 /* After the end of a transaction, waits for a limited time until its jobs have been cleaned up. */

@@ -4,7 +4,7 @@
  *
  * Otherwise the archive would have to copy them all before its next recovery point. Neither side
  * relies on the other for correctness. Both lists are encoded as struct backup_staged
- * (base/encoding/backup_origin.h), and need BACKUP_INDEX_LEVEL.
+ * (base/encoding/backup_origin.h).
  */
 #ifndef CAIRN_SERVER_JOB_JOB_ARCHIVE_H
 #define CAIRN_SERVER_JOB_JOB_ARCHIVE_H

@@ -6,11 +6,6 @@
 
 enum { POLL_MS_MAX = 200, CANCEL_MS_MAX = 10000, NOTICE_MS = 2000 };
 
-bool job_is_available(const struct sql_node *node)
-{
-    return node->jobs && store_level(node->store) >= KV_LEVEL_LIVE_DATA;
-}
-
 /* ---- creating ---- */
 
 struct creation {
@@ -53,11 +48,6 @@ static int check_detached_limit(struct task *task, struct session *s, struct err
 
 static int reserve(struct task *task, struct creation *c, struct err *err)
 {
-    if (!job_is_available(c->s->node)) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "jobs require cluster version %d",
-                KV_LEVEL_LIVE_DATA);
-        return err_hint(err, "Upgrade all nodes, and run \"cairnctl upgrade finalize\".");
-    }
     if (job_store_prepare(task, c->s->node, err) || check_detached_limit(task, c->s, err) ||
         job_store_run(task, c->s->node, draw_id, &c->id, err) || bug_if(!c->id, err))
         return err->code;
@@ -199,9 +189,7 @@ int job_each_pending(struct task *task, struct session *s, enum job_kind kind, j
                      void *arg, struct err *err)
 {
     struct inspection inspection = {s, kind, fn, arg};
-    return job_is_available(s->node)
-               ? job_store_each_unfinished(task, s->node, inspect, &inspection, err)
-               : 0;
+    return job_store_each_unfinished(task, s->node, inspect, &inspection, err);
 }
 
 /* ---- changing the state ---- */

@@ -237,7 +237,7 @@ static bool is_any_node_away(const struct store *store)
 void job_node_tick(struct task *task, struct sql_node *node)
 {
     struct job_node *jobs = node->jobs;
-    if (jobs->is_scanning || !job_is_available(node))
+    if (jobs->is_scanning)
         return;
     bool is_leader = store_leads_roster(node->store);
     uint64_t catalog_number = node_catalog_number(node->catalog);

@@ -4,8 +4,7 @@
  *                then sized texts RECORD_TEXTS, then the sized SQLSTATE
  *     progress   0 u8 version 1, 1 varints PROGRESS_NUMBERS, then the sized phase
  *
- * The record of a transactional job has version 2 and the same layout. It needs
- * REWRITE_BOUND_LEVEL.
+ * The record of a transactional job has version 2 and the same layout.
  */
 #include "server/job/job_record.h"
 

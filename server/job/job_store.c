@@ -253,8 +253,7 @@ int job_store_prepare(struct task *task, struct sql_node *node, struct err *err)
 
 int job_store_exists(struct task *task, struct sql_node *node, bool *out, struct err *err)
 {
-    if (!node->jobs->has_table && job_is_available(node) &&
-        run_retrying(task, node, probe_table, NULL, err))
+    if (!node->jobs->has_table && run_retrying(task, node, probe_table, NULL, err))
         return err->code;
     *out = node->jobs->has_table;
     return 0;

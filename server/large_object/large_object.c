@@ -1,6 +1,7 @@
 /* large_object.c: large object descriptors, privilege checks and audit records. */
 #include "server/large_object/large_object.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -265,7 +266,7 @@ static int seek(struct call *c, struct large_descriptor *d)
     if (whence == FROM_END &&
         (large_store_size(&c->object, &at, c->err) || check_still_there(c, d)))
         return c->err->code;
-    if (__builtin_add_overflow(at, int_arg(c, 1), &at))
+    if (ckd_add(&at, at, int_arg(c, 1)))
         at = INT64_MAX;
     if (check_place(at, "seek target", c->err))
         return c->err->code;

@@ -84,8 +84,7 @@ static int need_tables(struct task *task, struct session *s, struct err *err)
     struct err failure;
     if (has_tables(s))
         return 0;
-    if (kv_level_known(task, s->node->kv, KV_LEVEL_LARGE, "create a large object", err) ||
-        s->above->run_internal(task, s->node, s->db_oid, sql, "10s", &failure, err) ||
+    if (s->above->run_internal(task, s->node, s->db_oid, sql, "10s", &failure, err) ||
         (failure.code == ERR_DUPLICATE_TABLE && node_catalog_load(task, s->node, err)) ||
         session_view_refresh(task, s, err))
         return err->code;

@@ -10,8 +10,7 @@
  *                                        1: nothing conflicts
  *                                        2: other requests came first; for each of them
  *                                           X, mode, u8 granted
- *                                        3: as 0, but all users maintain vector indexes,
- *                                           which exist from cluster version 13 on
+ *                                        3: as 0, but all users maintain vector indexes
  *                                        The mode OBJECT_COMMITTING gets an empty reply.
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
@@ -565,9 +564,7 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
         object_remember(s, oid, mode)->storage = storage;
         return 0;
     }
-    int rc = kv_table_locks_check_version(s->node->kv, err);
-    if (!rc && table)
-        rc = kv_table_await_groups(task, session_kv(s), table, err);
+    int rc = table ? kv_table_await_groups(task, session_kv(s), table, err) : 0;
     if (rc)
         return rc;
     struct lock_request a = {.task = task,
@@ -716,8 +713,6 @@ int object_lock_unused(struct task *task, struct session *s, const uint32_t *oid
                        const struct kv_schema *const *tables, uint8_t mode, uint32_t *count,
                        struct err *err)
 {
-    if (kv_table_locks_check_version(s->node->kv, err))
-        return err->code;
     for (uint32_t i = 0; i < *count; i++)
         if (tables[i] && kv_table_await_groups(task, session_kv(s), tables[i], err))
             return err->code;

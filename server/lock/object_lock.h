@@ -77,7 +77,7 @@ int object_locks_check(struct task *task, struct session *s, struct err *err) MU
 
 /* Sets a mark on all nodes without waiting for them or for the object's users. New requests queue
  * behind it, but it grants nothing, so correctness must not depend on it. It lasts until
- * object_retract or the end of the transaction, and needs cluster version 13. */
+ * object_retract or the end of the transaction. */
 void object_announce(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
 void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t mode);
 /* Returns whether object_await_reservation would wait. */

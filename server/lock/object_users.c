@@ -81,11 +81,6 @@ void object_users_open(struct sql_node *node)
     rpc_handle(node->rpc, METHOD_USERS, "object_users", serve, node);
 }
 
-bool object_users_are_known(const struct sql_node *node)
-{
-    return node->store && store_level(node->store) >= KV_LEVEL_LIVE_DATA;
-}
-
 /* Replaces *search.answer with the answer of node `to`. It is empty if the node's catalog lease has
  * expired, because the node's transactions then cannot commit. */
 static int ask(struct task *task, struct search search, uint32_t to, struct err *err)

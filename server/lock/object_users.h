@@ -1,5 +1,5 @@
 /* object_users.h: waits for the transactions that use an object, without blocking any others
- * (transactions.md, S28). It needs cluster version 13. */
+ * (transactions.md, S28). */
 #ifndef CAIRN_SERVER_LOCK_OBJECT_USERS_H
 #define CAIRN_SERVER_LOCK_OBJECT_USERS_H
 
@@ -7,9 +7,6 @@
 
 /* Registers the RPC handler. */
 void object_users_open(struct sql_node *node);
-
-/* Returns whether the cluster version allows the functions below. */
-bool object_users_are_known(const struct sql_node *node);
 
 /* Waits until the other transactions that now hold a lock on `oid`, on any node, have released it.
  * Fails on a deadlock, a lock timeout or cancellation. */

@@ -31,7 +31,7 @@ static bool covers_shared_rows(struct session *s, const struct object_hold *hold
 int schema_commit_announce(struct task *task, struct session *s, struct err *err)
 {
     const struct object_locks *locks = s->txn.locks;
-    if (!locks || store_level(s->node->store) < COMMIT_MARK_LEVEL)
+    if (!locks)
         return 0;
 
     /* The database comes first, so that its mark has a lower number than those of the tables. */

@@ -257,8 +257,7 @@ int auto_move_check(struct task *task, struct auto_move *mover, struct err *err)
     struct sql_node *node = mover->node;
     struct balancer *balancer = controller_balancer(node->placement_controller);
     mono_ns now = env_mono_ns(node->env);
-    if (store_level(node->store) < WORKLOAD_LEVEL || !node->defaults->s.tablet_size_max ||
-        !balancer_can_add_groups(balancer, node->store)) {
+    if (!node->defaults->s.tablet_size_max || !balancer_can_add_groups(balancer, node->store)) {
         buf_reset(balancer_table_plan(balancer));
         return 0;
     }

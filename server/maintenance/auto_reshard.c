@@ -67,8 +67,7 @@ static struct step choose_for_member(struct sql_node *node, const struct catalog
 
 static bool may_infer(const struct sql_node *node)
 {
-    return store_level(node->store) >= KV_LEVEL_ROUND_TRIPS && node->defaults->s.tablet_size_max &&
-           OPTIMIZATION(inferred_colocation);
+    return node->defaults->s.tablet_size_max && OPTIMIZATION(inferred_colocation);
 }
 
 /* When a table is to be spread and foreign keys tie it to others, the topmost of them is spread

@@ -300,8 +300,7 @@ void auto_split_run(struct task *task, void *arg)
     struct sql_node *node = splitter->regroup.node;
     struct err canceled;
     while (!periodic_sleep(task, CHECK_NS, &canceled)) {
-        bool is_on = auto_split_is_responsible(node) && store_level(node->store) >= KV_RANGE_LEVEL;
-        uint64_t size_max = is_on ? ddl_tablet_bytes_max(node) : 0;
+        uint64_t size_max = auto_split_is_responsible(node) ? ddl_tablet_bytes_max(node) : 0;
         if (size_max != splitter->tablet_bytes_max) {
             auto_regroup_reset(&splitter->regroup);
             balancer_set_tablet_size(controller_balancer(node->placement_controller), size_max);

@@ -30,8 +30,6 @@ const char *cluster_calm_find_obstacle(const struct sql_node *node)
     const struct store *store = node->store;
     if (!store_leads_roster(store))
         return "its group splits once the system group has a stable leader";
-    if (store_level(store) < KV_LEVEL_RESHARD)
-        return "its group splits once the upgrade is finalized";
     if (node_set_count(store_nodes_counted(store)) < PLACE_REPLICAS)
         return "its group splits once the cluster has three nodes";
 

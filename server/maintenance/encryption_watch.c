@@ -33,7 +33,7 @@ static bool is_list_outdated(struct sql_node *node)
            !node_set_equal(listed, correct_list(node, listed));
 }
 
-static int store_list(struct ddl *d, struct err *err)
+static int store_list(struct ddl *d, uint32_t oid, struct err *err)
 {
     /* A standby and a demoted cluster have backups too. */
     kv_txn_pass_fence(d->txn);
@@ -58,8 +58,8 @@ static void keep_list(struct task *task, void *sql_node)
     struct sql_node *node = sql_node;
     struct err failure;
     do {
-        if (is_list_outdated(node) && !maintenance_ddl_run(task, node, store_list, &failure) &&
-            failure.code)
+        if (is_list_outdated(node) &&
+            !maintenance_ddl_run(task, node, NULL, store_list, &failure) && failure.code)
             log_event(node->log, LOG_WARN, "encryption_not_recorded", LOG_ERR(&failure));
     } while (!task_sleep(task, LOOK_NS, &failure));
 }

@@ -57,7 +57,7 @@ static bool may_record(struct store *store)
     do
         first = node_set_next(store_nodes_serving(store), first);
     while (first && !store_node_alive(store, first));
-    return first == store_node_id(store) && store_level(store) >= ICU_LIBRARY_LEVEL;
+    return first == store_node_id(store);
 }
 
 static int record_library(struct task *task, struct sql_node *node, struct catalog *catalog,

@@ -55,27 +55,6 @@ void stamp_watch_destroy(struct task *task, struct stamp_watch *watch);
  * second. */
 void reference_watch_tick(struct task *task, struct sql_node *node);
 
-/* ---- roles ---- */
-
-/* Runs role_upgrade.h whenever the catalog needs it, until the task is canceled. Catalogs and dumps
- * then show the ADMIN options before any role has changed. `arg` is the struct sql_node. */
-void role_watch_run(struct task *task, void *arg);
-
-/* ---- leftover temporary schemas ---- */
-
-/* temp_sweep.c: drops the temporary schemas (planner/catalog/catalog_temp.h) that releases up to
- * cluster version 8 have left in the shared catalog or in a backup.
- *
- * A node drops the schemas that carry its own node ID, because they date from before its restart.
- * The live node with the lowest ID drops the schemas of any node that has left the cluster or has
- * been unreachable for ten seconds.
- */
-
-/* Starts the sweeper fiber (node->sweeper) on core 0. It runs for as long as the node serves
- * clients. */
-void temp_sweep_start(struct sql_node *node);
-void temp_sweep_stop(struct task *task, struct sql_node *node);
-
 /* ---- vector indexes ---- */
 
 /* vector_watch.c: starts the maintenance of vector indexes that have changed (vector-indexes.md).

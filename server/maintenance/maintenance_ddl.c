@@ -2,11 +2,20 @@
 #include "server/maintenance/maintenance_ddl.h"
 
 #include "server/catalog/node_catalog.h"
+#include "server/lock/object_lock.h"
 #include "server/statement/statement.h"
+
+/* Statements may queue behind its request for a lock. */
+enum { LOCK_WAIT_MS = 900 };
+
+struct change {
+    maintenance_ddl_fn *fn;
+    uint32_t oid;
+};
 
 static int change_in_session(struct task *task, struct session *s, void *arg, struct err *err)
 {
-    maintenance_ddl_fn **change = arg;
+    const struct change *change = arg;
     struct command_result result = {0};
     struct arena arena;
     session_message_begin(task, s, NULL, 0);
@@ -14,12 +23,13 @@ static int change_in_session(struct task *task, struct session *s, void *arg, st
     s->txn.isolation = KV_READ_COMMITTED;
     s->txn.read_only = false;
     s->txn.ran_statement = true;
+    object_locks_need(s)->patience_ms = LOCK_WAIT_MS;
     arena_init(&arena, &s->account);
 
     struct ddl d = {.task = task, .s = s, .arena = &arena, .result = &result};
     int rc = ddl_begin(&d, err);
     if (!rc)
-        rc = (*change)(&d, err);
+        rc = change->fn(&d, change->oid, err);
     ddl_done(&d);
 
     if (rc)
@@ -39,13 +49,14 @@ static uint32_t find_any_database(struct sql_node *node)
     return oid;
 }
 
-bool maintenance_ddl_run(struct task *task, struct sql_node *node, maintenance_ddl_fn *change,
-                         struct err *failure)
+bool maintenance_ddl_run(struct task *task, struct sql_node *node, const struct cat_object *object,
+                         maintenance_ddl_fn *fn, struct err *failure)
 {
+    struct change change = {fn, object ? object->oid : 0};
+    uint32_t db_oid = object && object->db_oid ? object->db_oid : find_any_database(node);
     struct err canceled;
     err_clear(failure);
-    if (internal_session_call(task, node, find_any_database(node), change_in_session,
-                              (void *)&change, failure, &canceled)) {
+    if (internal_session_call(task, node, db_oid, change_in_session, &change, failure, &canceled)) {
         err_clear(failure);
         return false;
     }

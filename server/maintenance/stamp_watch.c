@@ -10,6 +10,8 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "planner/catalog/catalog_trait.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/older_results.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance.h"
 #include "server/schema/index_stamp.h"
@@ -71,7 +73,7 @@ static bool node_agrees(struct pass *pass, node_id id, const char *versions)
     const char *msg = arena_printf(&pass->arena, "%c%s", REQUEST_VERSION, versions);
     struct rpc_call call = {id, METHOD_LIBRARIES, RPC_BULK, msg, strlen(msg)};
     struct rpc_reply reply;
-    struct err ignored; /* A node of the previous release does not know the request. */
+    struct err ignored; /* The next pass asks again. */
     call.timeout_ns = REQUEST_SECONDS_MAX * SECOND;
     if (rpc_call(pass->task, pass->watch->node->rpc, &call, &reply, &ignored))
         return false;
@@ -81,7 +83,8 @@ static bool node_agrees(struct pass *pass, node_id id, const char *versions)
     return agrees;
 }
 
-/* Returns whether all running nodes have these versions, and this node is the first of them. */
+/* Returns whether all running nodes have these versions, which may be empty, and this node is the
+ * first of them. */
 static bool may_rebuild_with(struct pass *pass, const char *versions)
 {
     struct store *store = pass->watch->node->store;
@@ -92,7 +95,7 @@ static bool may_rebuild_with(struct pass *pass, const char *versions)
     for (node_id id = 0; (id = node_set_next(store_nodes(store), id));) {
         if (id == self || !store_node_alive(store, id))
             continue;
-        if (id < self || !node_agrees(pass, id, versions)) {
+        if (id < self || (*versions && !node_agrees(pass, id, versions))) {
             pass->disputed = versions;
             return false;
         }
@@ -140,27 +143,29 @@ static void attempt(struct pass *pass, const struct cat_object *table, const str
 static void visit_index(struct pass *pass, const struct cat_object *table,
                         const struct cat_index *x)
 {
-    /* A node of the previous release can have turned a stale index into an invalid one. */
+    /* A node of the previous release can have turned a hidden index into an invalid one. */
     bool guards = index_stamp_guards_constraint(x);
     if (x->retired || (guards && !x->valid))
         return;
-    enum library_fit fit = library_stamp_fit(x->keys->libraries, &pass->arena);
+    enum library_fit fit = index_library_fit(x, &pass->arena);
     if (fit == LIBRARY_FIT_CURRENT)
         return;
 
-    const char *own;
+    const char *own = "";
     struct err ignored; /* Writers and the node's status report it. */
     pass->has_work = true;
-    if (library_stamp_own(x->keys->libraries, &pass->arena, &own, &ignored))
+    if (x->keys->libraries && library_stamp_own(x->keys->libraries, &pass->arena, &own, &ignored))
         return;
 
     /* The comparison may take longer than the statement of any writer is allowed to. */
     if (guards && fit == LIBRARY_FIT_UNTRIED)
         attempt(pass, table, x, false);
 
-    bool becomes_current = store_level(pass->watch->node->store) >= LIBRARY_DATA_LEVEL ||
-                           strcmp(library_stamp_without_data(own, &pass->arena), own) == 0;
-    if ((becomes_current || fit == LIBRARY_FIT_REFUSED) && may_rebuild_with(pass, own))
+    /* A rebuild is in vain while release 0.15 may add entries with its own results. */
+    bool has_older_writers = store_level(pass->watch->node->store) < RESULTS_LEVEL;
+    bool may_need_none = x->keys->results == RESULTS_UNEXAMINED && x->valid;
+    bool awaits_upgrade = x->keys->results && (has_older_writers || may_need_none);
+    if ((!awaits_upgrade || fit == LIBRARY_FIT_REFUSED) && may_rebuild_with(pass, own))
         attempt(pass, table, x, true);
 }
 

@@ -58,8 +58,6 @@ void table_shuffle_run(struct task *task, void *arg)
         if (task_sleep(task, prng_below(&prng, PAUSE_NS * node_set_count(store_nodes(node->store))),
                        &canceled))
             return;
-        if (store_level(node->store) < KV_RANGE_LEVEL)
-            continue;
 
         struct catalog *catalog = node_catalog_get(node->catalog, NULL);
         const struct cat_object *table = choose_table(task, catalog, &prng);

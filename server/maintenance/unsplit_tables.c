@@ -48,8 +48,6 @@ static const char *find_reason(const struct reshard_runner *runner, struct range
         const char *refusal = range_survey_refusal(survey, table);
         if (refusal)
             return refusal;
-        if (store_level(survey->node->store) < KV_RANGE_LEVEL)
-            return "tablets split once the upgrade is finalized";
     }
 
     /* The table may be on its way from a hash to ranges, or to stripes. */

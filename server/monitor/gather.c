@@ -87,13 +87,6 @@ void gather_serve(struct sql_node *node)
     rpc_handle(node->rpc, METHOD_GATHER, "statistics_gather", serve_gather, node);
 }
 
-bool gather_may_ask(const struct sql_node *node, uint32_t to)
-{
-    return store_node_alive(node->store, to) &&
-           (store_level(node->store) >= MONITOR_LEVEL ||
-            rpc_version_of(node->rpc, to).level >= MONITOR_LEVEL);
-}
-
 bool gather_ask(struct task *task, struct sql_node *node, uint32_t to, uint16_t method,
                 const struct buf *request, struct rpc_reply *reply)
 {
@@ -104,7 +97,7 @@ bool gather_ask(struct task *task, struct sql_node *node, uint32_t to, uint16_t 
                             .msg_len = request->len,
                             .timeout_ns = ANSWER_NS};
     struct err ignored;
-    return gather_may_ask(node, to) && !rpc_call(task, node->rpc, &call, reply, &ignored);
+    return store_node_alive(node->store, to) && !rpc_call(task, node->rpc, &call, reply, &ignored);
 }
 
 static bool merge_other_node(struct task *task, struct gathering *g, uint32_t id)

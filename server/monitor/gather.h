@@ -21,8 +21,6 @@ void gather_node(struct task *task, struct sql_node *node, uint32_t parts, struc
 int gather_cluster(struct task *task, struct sql_node *node, uint32_t parts, struct record_set *set,
                    struct node_set *missing, struct err *err) MUST_CHECK;
 
-/* Returns false if another node is known to be unable to answer. */
-bool gather_may_ask(const struct sql_node *node, uint32_t to);
 /* Sends a request to another node under the rules above. Returns true if `reply` was set. */
 bool gather_ask(struct task *task, struct sql_node *node, uint32_t to, uint16_t method,
                 const struct buf *request, struct rpc_reply *reply);

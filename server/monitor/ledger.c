@@ -199,11 +199,9 @@ static void ask_members(struct task *task, struct exchange *x)
     struct sql_node *node = x->ledger->node;
     struct node_set members = node_set_minus(store_nodes(node->store), x->missing);
     struct err canceled; /* The caller's next wait reports it again. */
-    if (store_level(node->store) < HISTORY_LEVEL)
-        return;
     for (uint32_t i = 1; i <= NODE_SET_MAX && node_set_count(x->keepers) < KEEPER_COUNT; i++) {
         uint32_t id = (x->ledger->self + i) % (NODE_SET_MAX + 1);
-        if (id && node_set_has(members, id) && gather_may_ask(node, id))
+        if (id && node_set_has(members, id) && store_node_alive(node->store, id))
             node_set_add(&x->keepers, id);
     }
     (void)!node_fan_out(task, "statistics", x->wanted_kinds ? members : x->keepers, ask_member, x,
@@ -259,7 +257,7 @@ static void collect_reports(struct task *task, void *arg)
 bool ledger_covers(const struct sql_node *node, uint32_t parts)
 {
     return !(parts & ~(uint32_t)(REPORT_ALL_KINDS | GATHER_TEXTS | GATHER_BY_NODE)) &&
-           atomic_load(&node->accepting) && store_level(node->store) >= HISTORY_LEVEL;
+           atomic_load(&node->accepting);
 }
 
 int ledger_gather(struct task *task, struct sql_node *node, uint32_t parts, struct record_set *set,
@@ -377,7 +375,7 @@ static void fetch_kept_reports(struct task *task, struct ledger *l, uint32_t sel
     do {
         x = (struct exchange){.ledger = l, .wanted_kinds = REPORT_ALL_KINDS};
         for (uint32_t id = 0; (id = node_set_next(store_nodes(l->node->store), id));)
-            if (id != self && gather_may_ask(l->node, id))
+            if (id != self && store_node_alive(l->node->store, id))
                 node_set_add(&x.unwanted, id);
         ask_members(task, &x);
     } while (node_set_count(x.missing) >= KEEPER_COUNT && env_mono_ns(task->env) < deadline &&
@@ -414,7 +412,7 @@ void ledger_hand_over(struct task *task, struct sql_node *node)
     struct node_set members = store_nodes(node->store);
     renew_own_reports(task, l, REPORT_ALL_KINDS);
     for (uint32_t id = 1; id <= NODE_SET_MAX; id++)
-        if (id == l->self || !node_set_has(members, id) || !gather_may_ask(node, id))
+        if (id == l->self || !node_set_has(members, id) || !store_node_alive(node->store, id))
             node_set_add(&x.given, id);
     ask_members(task, &x);
 }

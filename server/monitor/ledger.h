@@ -12,7 +12,7 @@
  * 4. A node writes its reports to recent_reports.h before it answers a reader or a client, so what
  *    a client has seen also survives a crash of all processes.
  *
- * Nodes exchange reports only in these cases, and only from HISTORY_LEVEL on.
+ * Nodes exchange reports only in these cases.
  */
 #ifndef CAIRN_SERVER_MONITOR_LEDGER_H
 #define CAIRN_SERVER_MONITOR_LEDGER_H

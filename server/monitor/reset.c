@@ -255,7 +255,7 @@ void reset_after_maintenance(struct task *task, struct session *s, enum reset_sc
     struct rpc_call call = {
         .method = METHOD_RESET, .cls = RPC_STATEMENT, .msg = request.data, .msg_len = request.len};
     while ((call.to = node_set_next(store_nodes(node->store), call.to)))
-        if (call.to != store_node_id(node->store) && gather_may_ask(node, call.to))
+        if (call.to != store_node_id(node->store) && store_node_alive(node->store, call.to))
             (void)!rpc_send(task->core, node->rpc, &call);
     buf_done(&request);
     reset_this_node(task, &reset);

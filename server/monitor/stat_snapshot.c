@@ -68,8 +68,7 @@ static void report_missing(struct session *s, struct stat_snapshot *snapshot, bo
         struct err warning;
         err_set(&warning, ERR_WARNING, "the statistics of node %u are %s this result", id,
                 has_last_known ? "out of date in" : "missing from");
-        err_hint(&warning, "The node is down, does not answer, or runs an older release. Run "
-                           "\"cairnctl status\".");
+        err_hint(&warning, "The node is down or does not answer. Run \"cairnctl status\".");
         session_notice_err(s, "WARNING", &warning);
     }
     snapshot->reported = snapshot->missing;

@@ -112,9 +112,8 @@ static bool must_wait(struct task *task, struct node *node)
     if (!node_set_has(store_nodes(node->store), FIRST_NODE) ||
         node_set_has(store_nodes_leaving(node->store), FIRST_NODE))
         return false;
-    /* An older release lacks the method, and runs no command. */
     if (rpc_call(task, node->rpc, &call, &reply, &err))
-        return node->is_founder && err.code != ERR_FEATURE_NOT_SUPPORTED;
+        return node->is_founder;
     bool is_initializing = reply.msg_len == 1 && reply.msg[0];
     rpc_reply_done(&reply);
     return is_initializing;

@@ -52,6 +52,7 @@
 #include "server/status/group_tables.h"
 #include "server/status/replication_status.h"
 #include "server/status/trouble.h"
+#include "server/upgrade/upgrade.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_readers.h"
 #include "storage/placement/balancer.h"
@@ -376,6 +377,8 @@ static int open_store(struct task *task, struct node *node, struct err *err)
 {
     int rc = security_admit(task, node, err);
     if (!rc)
+        rc = upgrade_store(task, node->placement, node->dir, node->config.recover, err);
+    if (!rc)
         rc = placement_bootstrap(task, node->placement, err);
     if (!rc)
         rc = first_start_prepare(task, node, err);
@@ -470,9 +473,8 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     bool told = false;
     for (;;) {
         int rc = wait_to_serve(task, node, err);
-        struct cluster_birth birth = {store_level(node->sql.store)};
         if (!rc)
-            rc = catalog_store_bootstrap(task, node->sql.kv, birth, err);
+            rc = catalog_store_bootstrap(task, node->sql.kv, err);
         if (!rc)
             rc = node_catalog_load(task, &node->sql, err);
         if (rc != ERR_SYSTEM_ERROR)
@@ -514,7 +516,7 @@ static int open_catalog(struct task *task, struct node *node, struct err *err)
     node_apply_settings(node);
     ddl_node_start(&node->sql, task->core);
     icu_watch_start(task, node->icu_watch);
-    return ddl_check_storages(task, &node->sql, 2000, &node->behind, err);
+    return upgrade_tablets(task, &node->sql, 2000, &node->behind, err);
 }
 
 static void default_advertised(struct node_config *config)
@@ -754,6 +756,8 @@ static void cancel_background_work(struct node *node)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     if (node->workers)
         leader_workers_cancel(node->workers);
+    if (node->upgrade)
+        task_cancel(node->upgrade, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     stamp_watch_cancel(node->stamp_watch);
     vector_watch_cancel(node->vector_watch);
     slot_watch_cancel(&node->sql);
@@ -765,9 +769,7 @@ static void stop_watches(struct task *task, struct node *node)
     memory_watch_stop(task, node->memory_watch);
     monitor_history_close(task, &node->sql);
     learning_close(task, &node->sql);
-    temp_sweep_stop(task, &node->sql);
-    if (node->role_watch)
-        task_shut_down(task, node->role_watch);
+    task_shut_down(task, node->upgrade);
     icu_watch_stop(task, node->icu_watch);
     notify_stop(task, &node->sql);
     encryption_close(task, node->encryption);
@@ -892,7 +894,7 @@ static void serve(struct task *task, struct node *node)
         }
         allow_fragments(node, store_nodes(node->store));
         trouble_watch(task, &node->sql, troubles);
-        if (node->behind && ddl_check_storages(task, &node->sql, 0, &node->behind, &err))
+        if (node->behind && upgrade_tablets(task, &node->sql, 0, &node->behind, &err))
             log_event(node->sql.log, LOG_WARN, "tables_unchecked", LOG_ERR(&err));
         bool reloads = atomic_exchange(&node->sql.reload_asked, false);
         if (reloads)
@@ -936,12 +938,9 @@ static int serve_clients(struct task *task, struct node *node, struct err *err)
     monitor_history_open(task, &node->sql);
     learning_open(task, &node->sql);
     backup_scheduler_start(task, node->backups);
+    node->upgrade = upgrade_catalog_start(task, &node->sql);
     atomic_store(&node->sql.accepting, true);
     watch_stalls(node);
-    temp_sweep_start(&node->sql);
-    if (node->config.local) /* A simulated machine has no earlier release. */
-        node->role_watch = task_spawn_joinable(task_core(task), TASK_BACKGROUND, "role_watch",
-                                               role_watch_run, &node->sql);
     notify_start(&node->sql);
     if (first_start_finish(task, node, err))
         return err->code;

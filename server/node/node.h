@@ -98,7 +98,7 @@ struct node {
     struct memory_watch *memory_watch;
     struct icu_watch *icu_watch;
     struct stamp_watch *stamp_watch;
-    struct task *role_watch;
+    struct task *upgrade;
     struct vector_watch *vector_watch;
     struct leader_workers *workers;
     struct task *prepared_watch, *encryption_watch;
@@ -114,7 +114,7 @@ struct node {
     bool failed_for_good;        /* no later start will do better: the node has left its cluster */
     bool wants_restart;          /* The process should start again, to erase its store. */
     bool is_founder;             /* It is one of the nodes that formed the cluster. */
-    bool behind;                 /* main fiber: ddl_check_storages was left to be asked again */
+    bool behind;                 /* main fiber: upgrade_tablets was left to be asked again */
     struct listener **listeners; /* One for each core, and then core 0's for extra_sql. */
     struct listener *local_listener; /* the Unix socket; core 0's */
     struct task *local_acceptor;

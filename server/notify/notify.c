@@ -11,14 +11,14 @@
 #include "server/session/session_standby.h"
 #include "storage/kv_cluster_version.h"
 
-enum step_kind { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
+enum step_kind : uint8_t { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
 
 /* One LISTEN, UNLISTEN or NOTIFY. Steps are allocated in the transaction's arena and linked newest
  * first. */
 struct notify_step {
     struct notify_step *before;
     struct notify_step *after; /* The next newer step. It is set by order_steps at commit. */
-    uint8_t kind;              /* An enum step_kind. */
+    enum step_kind kind;
     uint16_t len;
     /* The channel and the payload, each NUL-terminated. UNLISTEN * has an empty channel. */
     char text[];
@@ -85,8 +85,6 @@ int notify_listen(struct task *task, struct session *s, const char *channel, str
         return err->code;
     struct notify_session *n = need_state(s);
     int rc = check_room(s, channel, err);
-    if (!rc && !n->subscriber)
-        rc = kv_level_known(task, s->node->kv, KV_LEVEL_OBJECTS, "listen for notifications", err);
     if (!rc && !n->subscriber)
         rc = relay_listen(task, s, &n->subscriber, err);
     if (!rc)
@@ -160,11 +158,9 @@ int notify_before_commit(struct task *task, struct session *s, struct err *err)
     const struct notify_step *first = order_steps(task, s, &notifies);
     if (!notifies)
         return 0;
-    int rc = kv_level_known(task, s->node->kv, KV_LEVEL_OBJECTS, "send notifications", err);
-    if (rc)
-        return rc;
 
     struct hashmap seen;
+    int rc = 0;
     struct buf notes = {0};
     hashmap_init(&seen);
     for (struct notify_part **link = &s->notify->parts; first && !rc; link = &(*link)->next) {

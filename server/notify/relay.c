@@ -215,7 +215,7 @@ static bool should_answer_early(const struct store *store, struct node_set liste
     bool is_any_distant = false;
     for (node_id id = 0; (id = node_set_next(listening, id));)
         is_any_distant |= store_node_is_distant(store, id);
-    return !node_set_is_empty(listening) && store_level(store) >= NOTIFY_CATCH_UP_LEVEL &&
+    return !node_set_is_empty(listening) &&
            OPTIMIZATION_CHOOSES(notify_outcome_in_background, is_any_distant);
 }
 

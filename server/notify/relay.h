@@ -6,7 +6,7 @@
  *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
  *     IS_OPEN  transaction        The reply is a u8, true if its node will still send OUTCOME.
  *
- * From NOTIFY_CATCH_UP_LEVEL on, EARLY_INTENT replaces INTENT if the sender will answer its client
+ * EARLY_INTENT replaces INTENT if the sender will answer its client
  * before OUTCOME has arrived.
  *
  * A message counts as delivered when it has been answered, or when the receiver has lost its

@@ -152,8 +152,7 @@ static void archive_in_time(struct task *task, void *arg)
 void current_lsn_archive(struct task *task, struct sql_node *node)
 {
     /* The archive of a standby passes on the LSN that it has applied. */
-    bool is_standby = atomic_load(&node->role) == CLUSTER_STANDBY;
-    if (is_standby || store_level(node->store) < BACKUP_ORIGINS_LEVEL)
+    if (atomic_load(&node->role) == CLUSTER_STANDBY)
         return;
 
     task_join(task,

@@ -61,8 +61,7 @@ static int lock_definitions(struct session *s, struct err *err)
     if (s->txn.read_only)
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot create or drop a replication origin in a read-only transaction");
-    if (kv_level_known(t.task, s->node->kv, STREAM_LEVEL, "use replication origins", err) ||
-        job_store_prepare(t.task, s->node, err))
+    if (job_store_prepare(t.task, s->node, err))
         return err->code;
     return origin_store_lock(&t, err);
 }

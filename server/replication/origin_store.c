@@ -1,4 +1,4 @@
-/* origin_store.c: reads and writes the rows of origins (cluster version 14). The key is
+/* origin_store.c: reads and writes the rows of origins. The key is
  * (JOB_SECTION_REPLICATION, enum origin_row, number), and the value is:
  *
  *     0 u8 version 1   1 le32 number   5 le64 ID   13 le64 LSN   21 le64 owner's process ID

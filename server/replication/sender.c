@@ -318,8 +318,7 @@ static int seek(struct task *task, struct sender *x, uint64_t lsn, struct err *e
                 LSN_PARTS(lsn));
     else
         return 0;
-    if (store_level(x->s->node->store) >= STREAM_LEVEL)
-        x->slot.progress.refused_lsn = lsn;
+    x->slot.progress.refused_lsn = lsn;
     err_detail(err, "The position belongs to another cluster, or to changes that were lost.");
     return err_hint(err, "Reset the consumer's position, and copy the tables again.");
 }

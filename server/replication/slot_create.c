@@ -34,11 +34,6 @@ static int check_name(const char *name, struct err *err)
 
 static int check_request(struct session *s, const struct slot_request *r, struct err *err)
 {
-    if (store_level(s->node->store) < JOURNAL_LEVEL) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "replication slots need cluster version %d", JOURNAL_LEVEL);
-        return err_hint(err, "Upgrade all nodes, and run \"cairnctl upgrade finalize\".");
-    }
     if (check_name(r->name, err) || !plugin_find(r->plugin, err))
         return err->code;
     if (r->source && plugin_capture_level(r->plugin) > plugin_capture_level(r->source->plugin))
@@ -107,7 +102,7 @@ static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot
 {
     struct kv_journal_position *end = &slot->progress.restart;
     int rc = slot_current_position(t->task, t->node, slot->db_oid, end, err);
-    if (rc || store_level(t->node->store) < STREAM_LEVEL)
+    if (rc)
         return rc;
     slot->flags |= SLOT_FORMAT_2;
     if (slot_create_has_valid_slot(t->node, slots))

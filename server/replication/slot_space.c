@@ -56,7 +56,7 @@ void slot_space_serve(struct sql_node *node)
     rpc_handle(node->rpc, METHOD_DISK, "slot_disk", serve_disk, node);
 }
 
-/* A live node that does not answer counts as having room. An older release judges its own disk. */
+/* A live node that does not answer counts as having room. */
 static const struct slot_disk *find_disk(struct task *task, struct slot_space *space, uint32_t id)
 {
     struct sql_node *node = space->node;
@@ -67,9 +67,7 @@ static const struct slot_disk *find_disk(struct task *task, struct slot_space *s
     struct err silence;
     if (!store_node_alive(node->store, id))
         return NULL;
-    if (!node_set_has(space->asked, id) &&
-        (id == store_node_id(node->store) || rpc_version_of(node->rpc, id).level >= STREAM_LEVEL) &&
-        !rpc_call(task, node->rpc, &call, &reply, &silence)) {
+    if (!node_set_has(space->asked, id) && !rpc_call(task, node->rpc, &call, &reply, &silence)) {
         struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
         disk->free_bytes = buf_take_le64(&in);
         disk->allowed_bytes = buf_take_le64(&in);

@@ -3,9 +3,8 @@
  *
  *     0 u8 version 1, 1 name, 65 plugin (both padded with zeros), 129 key of the restart position,
  *     153 a varint for each entry of `numbers`, and one for refused_lsn unless that is 0
- *     (cluster version 14)
  *
- * A slot with a backlog (STREAM_HANDOVER_LEVEL) always has refused_lsn. The backlog's ID, and the
+ * A slot with a backlog always has refused_lsn. The backlog's ID, and the
  * LSN, count and key of its end follow. The numbers are varints.
  *
  * The row (JOB_SECTION_REPLICATION, 0, 0) has only the version. Each creation writes it first.

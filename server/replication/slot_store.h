@@ -16,7 +16,7 @@ enum slot_flag {
     SLOT_TEMPORARY = 2,
     SLOT_LOST = 4,
     SLOT_FAILOVER = 8,
-    SLOT_FORMAT_2 = 16, /* It was created at cluster version 14 or later (CAPTURE_FORMAT_2). */
+    SLOT_FORMAT_2 = 16, /* See CAPTURE_FORMAT_2. */
 };
 enum sender_state { SENDER_NONE, SENDER_CATCHUP, SENDER_STREAMING };
 enum feedback_kind { FEEDBACK_WRITE, FEEDBACK_FLUSH, FEEDBACK_REPLAY, FEEDBACK_KINDS };

@@ -327,7 +327,7 @@ static void list_capturing(struct task *task, struct slot_watch *w)
 void slot_watch_tick(struct task *task, struct sql_node *node)
 {
     struct slot_watch *w = node->slot_watch;
-    if (w->is_running || store_level(node->store) < JOURNAL_LEVEL || sql_node_is_in_recovery(node))
+    if (w->is_running || sql_node_is_in_recovery(node))
         return;
     if (w->fiber)
         task_join(task, w->fiber);

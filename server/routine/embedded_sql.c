@@ -98,12 +98,6 @@ static void add_variable(struct variable_search *search, const struct ast_list *
     /* A row variable is not checked against its domain, so it must not pass for a value of it. */
     v->domain = part->is_row ? 0 : part->domain;
     v->collation = field < 0 ? slot->collation : slot->shape->columns[field].collation;
-    if (search->variables->is_of_older_routine) {
-        v->domain = 0;
-        /* Only CREATE OR REPLACE can have given such a routine an ICU collation in a DECLARE. */
-        if (!search->f->routine->pl.vars[var].collation || !collation_is_icu(v->collation))
-            v->collation = 0;
-    }
     if (field < 0 && slot->shape) {
         v->n_fields = slot->shape->n;
         v->fields = slot->shape->columns;
@@ -171,11 +165,8 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->routine_owner = f->routine->object ? f->routine->object->owner : 0;
-    variables->is_of_older_routine = frame_is_older(f);
     const struct cat_function *function = f->routine->object ? f->routine->object->function : NULL;
     variables->is_of_standard_body = function && function->sql_body;
-    bool is_immutable = function && function->kind == 'f' && function->volatility == 'i';
-    variables->keeps_results = is_immutable || f->routine->call.keeps_results;
     if (body_casts(f))
         variables->stored_casts = arena_strdup(&pr->arena, body_casts(f));
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
@@ -197,8 +188,6 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
         for (uint32_t i = 0; i < v->n_fields; i++) {
             fields[i] = v->fields[i];
             fields[i].name = arena_strdup(&pr->arena, v->fields[i].name);
-            if (variables->is_of_older_routine)
-                fields[i].domain = fields[i].collation = 0;
         }
         v->fields = fields;
     }

@@ -60,12 +60,6 @@ struct site {
     struct routine_column column; /* The result column. */
 };
 
-/* Returns true if the frame's routine was stored without cat_function.has_full_types. */
-static inline bool frame_is_older(const struct frame *f)
-{
-    return f->routine->object && !f->routine->object->function->has_full_types;
-}
-
 static inline bool site_is_ready(const struct frame *f, const struct site *site)
 {
     return site->epoch == f->epoch && frame_is_in_sync(f);

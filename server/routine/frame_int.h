@@ -102,7 +102,7 @@ struct routine_session {
 struct routine_session *routines_of(struct session *s);
 
 /* How control continues after a statement. */
-enum flow { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };
+enum flow : uint8_t { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };
 
 /* The error that an exception handler has caught, linked to that of the enclosing handler. */
 struct caught {
@@ -162,7 +162,7 @@ struct frame {
     const char *phase;
     const char *running; /* The text of the SQL statement that the routine is currently running. */
     bool has_context_line; /* True if the current error already has this frame's CONTEXT line. */
-    uint8_t flow;          /* An enum flow. */
+    enum flow flow;
     const struct pl_stmt *flow_to;
     const struct caught *caught;
     struct transition_table tables[2];

@@ -511,12 +511,9 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     /* An index may depend on how an immutable function's statements are bound. */
     const struct cat_object *routine = f->routine->object;
     bool keeps_meaning = routine && routine->function->volatility == 'i';
-    bool keeps_results = keeps_meaning || f->routine->call.keeps_results;
-    if (f->tables[0].name || f->tables[1].name || keeps_results) {
+    if (f->tables[0].name || f->tables[1].name || keeps_meaning) {
         struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
         variables->routine_owner = keeps_meaning ? routine->owner : 0;
-        variables->is_of_older_routine = frame_is_older(f);
-        variables->keeps_results = keeps_results;
         transition_table_declare(f, pr, variables);
         transition_table_pass(f, variables, d->values);
         pr->variables = variables;

@@ -108,9 +108,7 @@ static int comment_row_type(struct ddl *d, const struct cat_object *table, const
                                .schema =
                                    catalog_view_namespace_name(d->view, table->namespace_oid)};
     rv.schema = arena_strdup(d->arena, rv.schema);
-    if (ddl_find(d, &rv, "rvmf", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err) ||
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                       "comment on the row type of a table", err))
+    if (ddl_find(d, &rv, "rvmf", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
         return err->code;
     return comment_part(d, table, ROW_TYPE_COMMENT_PART, text, err);
 }

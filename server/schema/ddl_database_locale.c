@@ -125,11 +125,7 @@ static bool has_tables(const struct ddl *d, const struct cat_object *database)
 static void complete_for_empty(struct ddl *d, struct database_locale *locale)
 {
     bool is_ascii = locale->rules.letters && strcmp(locale->rules.letters, COLLATOR_ASCII) == 0;
-    bool may_store = store_level(d->s->node->store) >= COLLATION_REACH_LEVEL;
-    locale->search = is_ascii && may_store ? COLLATOR_ASCII : NULL;
-
-    bool knows_c_letters = store_level(d->s->node->store) >= C_LETTERS_LEVEL;
-    locale->c_letters = knows_c_letters ? COLLATOR_ASCII : NULL;
+    locale->search = is_ascii ? COLLATOR_ASCII : NULL;
 
     if (!locale->library && database_locale_uses_icu(locale))
         locale->library = ddl_choose_library(d);
@@ -191,10 +187,6 @@ int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
         return err_hint(err, "Use the same locale as in the template database, or use template0 "
                              "as template.");
     }
-    if ((differs || r.values[VERSION]) &&
-        kv_level_known(d->task, d->s->node->kv, DATABASE_LOCALE_LEVEL, "give a database a locale",
-                       err))
-        return err->code;
 
     if (!copies_tables)
         complete_for_empty(d, &r.locale);
@@ -203,8 +195,7 @@ int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
     else if (differs || !r.locale.version)
         r.locale.version = database_locale_actual_version(&r.locale, d->arena);
 
-    bool may_store = store_level(d->s->node->store) >= DATABASE_LOCALE_LEVEL;
-    database_locale_set(database, may_store ? &r.locale : &inherited);
+    database_locale_set(database, &r.locale);
     return 0;
 }
 

@@ -125,15 +125,6 @@ static int read_attribute(const struct ast_def_elem *option, struct database_att
     return 0;
 }
 
-static int store_attributes(struct ddl *d, struct cat_object *database,
-                            struct database_attributes attributes, struct err *err)
-{
-    database_attributes_set(database, attributes);
-    return database->n_settings ? kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                                                 "store database attributes", err)
-                                : 0;
-}
-
 int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
                                const struct ast_list *options, struct unused_options *unused,
                                struct err *err)
@@ -151,7 +142,9 @@ int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
         else if (!is_named(option, "template") && !is_named(option, "tablespace"))
             rc = check_fixed(d, option, unused, err);
     }
-    return rc ? rc : store_attributes(d, database, attributes, err);
+    if (!rc)
+        database_attributes_set(database, attributes);
+    return rc;
 }
 
 int ddl_database_choose_tablespace(struct ddl *d, struct cat_object *database,
@@ -177,8 +170,7 @@ static int switch_type_oids(struct ddl *d, const struct cat_object *database, co
                        "extension_type_oids must be \"high\" or \"low\"");
     if (database->oid != d->s->db_oid)
         return session_unsupported(err, "changing extension_type_oids of another database");
-    int rc = kv_level_known(d->task, d->s->node->kv, CATALOG_CONVENTIONS_LEVEL,
-                            "change the OIDs of types", err);
+    int rc = 0;
     const struct cat_object *old;
     for (uint64_t at = 0; !rc && (old = catalog_view_next(d->view, CLASS_EXTENSION, &at));) {
         if (!cat_extension_number(old))
@@ -237,5 +229,6 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "cannot disallow connections for current database");
     struct cat_object *copy = cat_object_copy(old);
-    return ddl_put_unless(store_attributes(d, copy, attributes, err), d, old, copy, err);
+    database_attributes_set(copy, attributes);
+    return ddl_put(d, old, copy, err);
 }

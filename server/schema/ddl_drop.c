@@ -598,7 +598,7 @@ static int drop_index(struct ddl *d, const struct ast_range_var *rv,
     uint32_t at;
     const struct cat_object *table;
     bool missing_ok = stmt->missing_ok, cascade = stmt->behavior == AST_DROP_CASCADE;
-    bool in_steps = stmt->concurrent && object_users_are_known(d->s->node);
+    bool in_steps = stmt->concurrent;
     int rc = ddl_find_index(d, rv, in_steps ? KV_SHARE_UPDATE_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
                             &table, &at, err);
     if (rc)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
-#include "planner/bind/bind_verify.h"
+#include "planner/bind/stored/bind_verify.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_batch.h"

@@ -83,13 +83,6 @@ static int find_temporary(struct ast_node *node, void *arg)
     return is_found ? -1 : 0;
 }
 
-static const char not_finalized[] = "the upgrade of the cluster has not been finalized";
-
-static bool has_bound_plans(const struct ddl *d)
-{
-    return store_level(d->s->node->store) >= REWRITE_BOUND_LEVEL;
-}
-
 /* Returns whether the statement must commit together with other work of its transaction. */
 static bool needs_own_transaction(const struct ddl *d)
 {
@@ -139,8 +132,6 @@ static bool may_block_others(const struct ddl *d, const struct object_hold *hold
 static const char *find_transaction_refusal(struct ddl *d, const struct cat_object *table)
 {
     const struct cat_object **family;
-    if (!has_bound_plans(d))
-        return not_finalized;
     if (!OPTIMIZATION(online_rewrite_in_transaction) || d->s->is_background)
         return "the statement is part of a larger transaction";
     /* The copied rows are newer than the snapshots that these keep. */
@@ -165,8 +156,6 @@ static const char *find_refusal(struct ddl *d, const struct ast_alter_table_stmt
                                 const struct cat_object *table, bool is_transactional)
 {
     const struct cat_object **related;
-    if (!job_is_available(d->s->node))
-        return not_finalized;
     for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
         if ((cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS) &&
@@ -378,7 +367,7 @@ static bool reads_shrinking_row(const struct conversion *c)
 static int bind_table(struct ddl *d, struct rewrite_table *t, struct rewrite_needs *needs,
                       struct err *err)
 {
-    if (has_bound_plans(d) && conversion_bind(&t->conversion, &d->po, d->arena, err)) {
+    if (conversion_bind(&t->conversion, &d->po, d->arena, err)) {
         if (err->code != ERR_FEATURE_NOT_SUPPORTED)
             return err->code;
         err_clear(err);
@@ -406,8 +395,6 @@ static int bind_plan(struct ddl *d, struct rewrite_plan *plan, struct rewrite_ne
     catalog_overlay_rollback(d->s->txn.overlay, d->seq);
     plan->reads = needs->reads;
     plan->reads_fingerprint = rewrite_reads_fingerprint(d->view, &plan->reads);
-    if (plan->reads.count && !has_bound_plans(d))
-        needs->refusal = not_finalized;
     return rc;
 }
 

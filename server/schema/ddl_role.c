@@ -16,8 +16,6 @@ static int set_password(struct ddl *d, struct cat_object *role, const char *pass
         role->role->password = role->role->former_keys = NULL;
         return 0;
     }
-    if (ddl_need_level(d, "store a password", err))
-        return err->code;
     return login_set_password(d->task, d->s, role, password, err);
 }
 
@@ -86,9 +84,7 @@ static int set_attributes(struct ddl *d, struct cat_object *obj, const struct as
 
     struct cat_role *r = obj->role;
     r->is_confined = r->create_role && !was_unconfined && role_upgrade_is_possible(d->s->node);
-    bool is_recent = r->no_inherit || r->expires || r->is_limited ||
-                     (!r->superuser && (r->replication || r->bypass_rls));
-    return is_recent ? ddl_need_level(d, "store this role attribute", err) : 0;
+    return 0;
 }
 
 /* A role that is not a superuser can give or take only the attributes that it has itself. */

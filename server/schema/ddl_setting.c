@@ -50,10 +50,7 @@ static int read_share(struct ddl *d, const struct ast_variable_set_stmt *set,
         return set->kind == AST_SET_CURRENT ? tenant_setting_refuse(info->name, err) : 0;
     int rc = d->s->above->setting_text(d->s, set, &text, err);
     *value = arena_take_text(d->arena, &text);
-    if (rc || setting_check(info, *value, plain, err))
-        return err->code;
-    return kv_level_known(d->task, d->s->node->kv, TENANT_LEVEL,
-                          "store CPU weights and memory limits", err);
+    return rc ? rc : setting_check(info, *value, plain, err);
 }
 
 /* Reads the name and value of a SET clause, and validates them on a copy of the session's settings.
@@ -102,9 +99,6 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     int rc = set->kind == AST_SET_RESET_ALL ? 0 : read_value(d, set, &name, &value, err);
     if (!rc && value && db_oid && strcmp(name, TENANT_MEMORY_SETTING) == 0)
         return session_unsupported(err, TENANT_MEMORY_SETTING " for a role in one database");
-    if (!rc && value)
-        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                            "store settings for roles and databases", err);
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(old);

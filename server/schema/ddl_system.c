@@ -44,28 +44,13 @@ static int check_audit(struct ddl *d, const char *value, struct err *err)
                         "all, none, or some of login, refusal, role, ddl, read, write", err);
 }
 
-static int check_schedule_version(struct ddl *d, const struct backup_schedule *schedule,
-                                  struct err *err)
-{
-    if (*schedule->values[SCHEDULE_MARKER_TIMEOUT])
-        return kv_level_known(d->task, d->s->node->kv, ONE_WRITER_LEVEL, "set a marker timeout",
-                              err);
-    if (*schedule->values[SCHEDULE_WITH_INDEXES])
-        return kv_level_known(d->task, d->s->node->kv, BACKUP_INDEX_LEVEL,
-                              "schedule backups with indexes", err);
-    if (*schedule->values[SCHEDULE_CONTINUOUS])
-        return kv_level_known(d->task, d->s->node->kv, BACKUP_HOLD_LEVEL,
-                              "schedule continuous backups", err);
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OPERATIONS, "schedule backups", err);
-}
-
 /* A schedule sends all data to a place of the caller's choice, so a grant is not enough. */
 static int check_backup_schedule(struct ddl *d, const char *value, struct err *err)
 {
     if (!role_is_superuser(d->view, d->s->role_oid))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to schedule backups");
     struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
-    if (backup_schedule_parse(value, schedule, err) || check_schedule_version(d, schedule, err))
+    if (backup_schedule_parse(value, schedule, err))
         return err->code;
 
     if (!*schedule->values[SCHEDULE_KEY] &&
@@ -90,18 +75,13 @@ static int check_login_maps(struct ddl *d, const char *value, struct err *err)
 
 static int check_revoked(struct ddl *d, const char *value, struct err *err)
 {
-    int rc = revocation_check(d->task, d->s, value, err);
-    return rc || !*value ? rc
-                         : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE,
-                                          "revoke a certificate", err);
+    return revocation_check(d->task, d->s, value, err);
 }
 
 static int check_leader_regions(struct ddl *d, const char *value, struct err *err)
 {
     struct region_list regions;
-    if (region_list_parse(value, "preferred_leader_region", &regions, err))
-        return err->code;
-    return kv_level_known(d->task, d->s->node->kv, REGION_LEVEL, "prefer a region", err);
+    return region_list_parse(value, "preferred_leader_region", &regions, err);
 }
 
 /* The settings that exist only in the catalog, or that need an additional check. */
@@ -140,7 +120,7 @@ static bool is_same_setting(const char *a, const char *b)
 static int store(struct ddl *d, const char *name, const char *value, struct err *err)
 {
     const struct cat_object *old;
-    if (ddl_need_level(d, "run ALTER SYSTEM", err) || ddl_take(d, OID_CLUSTER, &old, err))
+    if (ddl_take(d, OID_CLUSTER, &old, err))
         return err->code;
     struct cat_object *new =
         old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
@@ -187,9 +167,8 @@ static int check_value(struct ddl *d, const char *name, const char *value, struc
     struct session_settings *tried = session_settings_ref(d->s->node->defaults);
     int rc = session_settings_override(&tried, name, value, session_zones(d->s), err);
     session_settings_unref(tried);
-    if (rc || kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OPERATIONS,
-                             "change this setting for the whole cluster", err))
-        return err->code;
+    if (rc)
+        return rc;
     const char *reason = pg_setting_why_no_effect(name);
     if (reason)
         session_notice(d->s, "WARNING", ERR_WARNING, "parameter \"%s\" has no effect here: %s",
@@ -273,9 +252,7 @@ static int check_restored(struct ddl *d, const struct cat_object *saved, const c
     if (strcmp(name, "login_rules") == 0)
         return login_check_restored_rules(d->s, value, find_restored_maps(d, saved), err);
     if (strcmp(name, "login_maps") == 0) /* New maps can only admit more than no maps do. */
-        return *value ? kv_level_known(d->task, d->s->node->kv, CENTRAL_LOGIN_LEVEL,
-                                       "use user name maps", err)
-                      : 0;
+        return 0;
     if (strcmp(name, "revoked_certificates") == 0)
         return check_revoked(d, value, err);
     /* A cluster is commonly made read-only for its last backup before a move. */
@@ -364,9 +341,7 @@ int ddl_take_cluster_role(struct ddl *d, struct cluster_role *out, struct err *e
 int ddl_set_cluster_role(struct ddl *d, const struct cluster_role *role, struct err *err)
 {
     const struct cat_object *old;
-    if (kv_level_known(d->task, d->s->node->kv, CLUSTER_ROLE_LEVEL, "change the cluster's role",
-                       err) ||
-        ddl_take(d, OID_CLUSTER, &old, err))
+    if (ddl_take(d, OID_CLUSTER, &old, err))
         return err->code;
     struct cat_object *new =
         old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");

@@ -14,8 +14,8 @@
  *   lacks one of the columns stops being a child or a typed table of that relation. A trigger,
  *   policy, rule or statistics object that read a lost column is dropped.
  */
-#include "planner/bind/bind_rule.h"
-#include "planner/bind/bind_verify.h"
+#include "planner/bind/stored/bind_rule.h"
+#include "planner/bind/stored/bind_verify.h"
 #include "planner/catalog/deparse/extended_statistics.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/routine.h"

@@ -3,7 +3,7 @@
 
 #include "base/hashmap.h"
 #include "base/runtime/compute.h"
-#include "planner/bind/bind_verify.h"
+#include "planner/bind/stored/bind_verify.h"
 #include "types/stored/stored_text.h"
 
 static bool has_oid(const uint32_t *oids, uint32_t count, uint32_t oid)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "planner/bind/realign.h"
+#include "planner/bind/stored/realign.h"
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/stored_tree.h"

@@ -1,17 +1,14 @@
 /* index_stamp.c: adds notes to the library stamps of indexes, and starts their rebuilds. */
 #include "server/schema/index_stamp.h"
 
+#include "planner/catalog/index_kind.h"
 #include "server/query/portal/savepoint.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/index/index_job.h"
 #include "server/schema/index_refresh.h"
-#include "server/schema/rewrite/rewrite.h"
 #include "server/schema/rows/writer_settings.h"
 #include "types/func/library_version.h"
-
-/* A writer waits for the comparison of an index without a constraint only up to this size. */
-enum { OPTIONAL_COMPARISON_BYTES_MAX = 64 << 20 };
 
 struct stamped {
     const struct cat_object *table;
@@ -66,22 +63,12 @@ static int choose_first_note(struct ddl *d, const struct stamped *x, enum librar
         return 0;
     }
 
-    /* Only nodes of the previous release read such an index. They can go on if the keys agree. */
-    bool is_useful = lacks_only_data && x->index->valid && x->index->form != INDEX_VECTOR &&
-                     rewrite_estimate_bytes(d, x->table) <= OPTIONAL_COMPARISON_BYTES_MAX;
-    if (!is_required && !is_useful)
-        return 0;
-
     bool differs = false;
-    if (index_refresh_compare(d, x->table, x->index, &differs, err)) {
-        if (is_required || task_check(d->task, err))
-            return err->code;
-        err_clear(err); /* An announcement is right without a comparison. */
-    } else if (differs && is_required) {
-        *note = LIBRARY_REFUSED;
-    } else if (!differs) {
-        *note = LIBRARY_ADMITTED;
-    }
+    if (!is_required)
+        return 0;
+    if (index_refresh_compare(d, x->table, x->index, &differs, err))
+        return err->code;
+    *note = differs ? LIBRARY_REFUSED : LIBRARY_ADMITTED;
     return 0;
 }
 
@@ -187,7 +174,7 @@ static int rebuild(struct ddl *d, uint32_t index_oid, uint32_t attempt, struct e
     table = catalog_view_index_by_oid(d->view, index_oid, &at);
     const struct cat_index *index = table ? &table->relation->indexes[at] : NULL;
     if (other_job || !index || index->retired ||
-        library_stamp_fit(index->keys->libraries, d->arena) == LIBRARY_FIT_CURRENT)
+        index_library_fit(index, d->arena) == LIBRARY_FIT_CURRENT)
         return 0;
     if (take_writer_settings(d, table, index, attempt, err))
         return err->code;

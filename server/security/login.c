@@ -398,9 +398,6 @@ static int check_syntax(struct session *s, const struct policy *policy, struct e
         rc = user_map_parse(policy->maps, &arena, &maps, err);
     if (!rc)
         rc = user_map_check(maps, err);
-    if (!rc && (*policy->maps || (rules && rules->has_new_syntax)))
-        rc = kv_level_known(s->task, s->node->kv, CENTRAL_LOGIN_LEVEL,
-                            "use central login or user name maps", err);
     arena_done(&arena);
     return rc;
 }
@@ -630,9 +627,7 @@ int login_set_password(struct task *task, struct session *s, struct cat_object *
     struct cat_role *r = role->role;
     struct scram_verifier old = {0}, next;
     struct buf former = {0};
-    bool has_old = r->password && s->node->store &&
-                   store_level(s->node->store) >= FORMER_PASSWORD_LEVEL &&
-                   scram_verifier_parse(r->password, &old);
+    bool has_old = r->password && scram_verifier_parse(r->password, &old);
     scram_verifier_parse_former(r->former_keys, &old);
     if (encode_password(task, s, text, &old, role->arena, &r->password, err))
         return err->code;

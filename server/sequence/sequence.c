@@ -339,7 +339,7 @@ static int borrow(struct task *task, struct session *s, const struct sequence_ro
 /* Returns after how many draws in one statement a lease is cheaper than further draws. */
 static int64_t lease_threshold(struct task *task, struct kv *kv)
 {
-    if (!OPTIMIZATION(sequence_counter) || !kv_counters_are_supported(kv))
+    if (!OPTIMIZATION(sequence_counter))
         return OPTIMIZATION(sequence_lease_calls);
     return kv_counters_are_local(task, kv) ? OPTIMIZATION_NEVER
                                            : OPTIMIZATION(sequence_remote_calls);

@@ -74,7 +74,7 @@ struct record {
 /* Returns false if the cluster has never had a tablespace, and so has no records. */
 static bool may_have_records(const struct sql_node *node)
 {
-    if (!node->store || store_level(node->store) < REGION_LEVEL)
+    if (!node->store)
         return false;
     for (uint32_t group = store_group_count(node->store); group > PLACE_SYSTEM_GROUP; group--)
         if (store_group_tablespace(node->store, group) != TABLESPACE_DEFAULT)

@@ -39,11 +39,6 @@ struct row_update sequence_row_update(struct sql_node *node, uint32_t db_oid, ui
                                .n_columns = 2};
 }
 
-static bool may_have_counter(const struct row_update *row)
-{
-    return !row->memory && kv_counters_are_supported(row->node->kv);
-}
-
 static struct kv_counter_request request_for(const struct row_update *row)
 {
     struct buf key = {0};
@@ -58,7 +53,7 @@ static struct kv_counter_request request_for(const struct row_update *row)
 static int read_counter(struct task *task, const struct row_update *row,
                         struct kv_counter_answer *counter, struct err *err)
 {
-    if (!may_have_counter(row))
+    if (row->memory)
         return 0;
     struct kv_counter_request request = request_for(row);
     return kv_counter_read(task, row->node->kv, &request, row->options.deadline_ns, counter, err);
@@ -94,7 +89,7 @@ static int draw_locked(struct task *task, struct row_update *row, int64_t start,
     if (rc)
         return rc;
     request->row = found ? sequence_state_of(columns) : (struct kv_counter_state){.last = start};
-    if (found && !row->within && may_have_counter(row)) {
+    if (found && !row->within && !row->memory) {
         rc = kv_counter_reserve(task, row->txn, request, answer, err);
     } else {
         answer->state = request->row;
@@ -117,7 +112,7 @@ int sequence_draw(struct task *task, struct row_update *row, const struct cat_se
     struct kv_counter_answer answer = {.outcome = KV_COUNTER_NONE};
     request.options = sequence_options_of(definition);
     request.wanted = wanted;
-    bool has_counter = !row->within && may_have_counter(row) && OPTIMIZATION(sequence_counter);
+    bool has_counter = !row->within && !row->memory && OPTIMIZATION(sequence_counter);
     int rc = 0;
     for (bool again = true; again && !rc;) {
         if (has_counter)

@@ -111,15 +111,13 @@ static int lock_in_group(struct task *task, struct session *s, struct kv_txn *tx
     placed.groups = &group;
     struct buf bytes = {0};
     struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = HLC_MAX};
-    struct err old;
     put_key(wish->key, &bytes);
     struct bytes_view view = view_of(bytes.data, (uint32_t)bytes.len);
     struct kv_lock_request request = {.schema = schema,
                                       .read = &read,
                                       .mode = wish->shared ? KV_LOCK_SHARE : KV_LOCK_UPDATE,
                                       .wait = wish->try ? KV_SKIP_LOCKED : KV_WAIT,
-                                      .without_row =
-                                          !kv_table_locks_check_version(s->node->kv, &old),
+                                      .without_row = true,
                                       .n_rows = 1,
                                       .keys = &view};
     uint8_t result = KV_ROW_GONE;
@@ -271,29 +269,15 @@ static int take_kept(struct task *task, struct session *s, const struct advisory
     return 0;
 }
 
-static bool has_families(const struct session *s)
-{
-    return store_level(s->node->store) >= LOCK_FAMILY_LEVEL;
-}
-
-/* Sets *family to the family that a new session lock must join, or to 0 if it needs none. */
-static int choose_family(struct task *task, struct session *s, const struct advisory_wish *wish,
-                         uint64_t *family, struct err *err)
+/* Returns the family that a new session lock must join, or 0 if it needs none. */
+static uint64_t choose_family(struct session *s, const struct advisory_wish *wish)
 {
     const struct advisory_lock *other_mode = *find_mode(s, wish->key, !wish->shared);
-    const struct advisory_held *held = find_held(s, wish->key);
-    bool conflicts = other_mode || (held && !(held->lock.shared && wish->shared));
-    if (conflicts && kv_level_known(task, s->node->kv, LOCK_FAMILY_LEVEL,
-                                    "hold an advisory lock in several modes or scopes", err))
-        return err->code;
-    if (other_mode && held && other_mode->family != held->txn_number)
-        return session_unsupported(err, "upgrading an advisory lock from before a cluster upgrade");
-
     if (other_mode)
-        *family = other_mode->family;
-    else
-        *family = held && (conflicts || has_families(s)) ? held->txn_number : 0;
-    return 0;
+        return other_mode->family;
+
+    const struct advisory_held *held = find_held(s, wish->key);
+    return held ? held->txn_number : 0;
 }
 
 static void note_step(struct session *s, const struct advisory_wish *wish, bool taken)
@@ -320,9 +304,7 @@ static int add_lock(struct task *task, struct session *s, const struct advisory_
                     bool *taken, struct err *err)
 {
     struct advisory_lock **at = find_mode(s, wish->key, wish->shared);
-    uint64_t family = 0;
-    if (choose_family(task, s, wish, &family, err))
-        return err->code;
+    uint64_t family = choose_family(s, wish);
     if (s->advisory && mem_budget_check(BUDGET_CONNECTIONS, 0, "another advisory lock", err))
         return err->code;
     struct kv_txn *txn = NULL;
@@ -351,7 +333,7 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
 {
     /* A shared lock beside an exclusive one is separate, so that it can outlast that one. */
     const struct advisory_lock *own = *find_lock(s, wish);
-    bool is_enough = own && (own->shared == wish->shared || own->counts[1] || !has_families(s));
+    bool is_enough = own && (own->shared == wish->shared || own->counts[1]);
     *taken = true;
     int rc = is_enough ? 0 : add_lock(task, s, wish, taken, err);
     if (rc || !*taken)
@@ -394,8 +376,7 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
 
 int advisory_outlast_commit(struct task *task, struct session *s, struct err *err)
 {
-    for (const struct advisory_held *held = s->txn.advisory; held && has_families(s);
-         held = held->next) {
+    for (const struct advisory_held *held = s->txn.advisory; held; held = held->next) {
         if (held->is_borrowed || *find_mode(s, held->lock.key, held->lock.shared))
             continue;
 
@@ -425,8 +406,7 @@ struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count)
     while (held && held->is_borrowed)
         held = held->next;
     /* A commit that has begun checks the transaction's locks itself (L3). */
-    if (held && s->txn.kv && kv_txn_id_of(s->txn.kv).number == held->txn_number &&
-        store_level(s->node->store) >= LOCK_LEASE_LEVEL)
+    if (held && s->txn.kv && kv_txn_id_of(s->txn.kv).number == held->txn_number)
         txns[n++] = s->txn.kv;
     *count = n;
     return txns;

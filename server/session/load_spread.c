@@ -12,7 +12,7 @@ enum { TABLET_BYTES_MIN = 1024 };
 
 uint64_t load_spread_tablet_bytes(const struct sql_node *node, const struct cat_relation *table)
 {
-    if (!node->store || store_level(node->store) < KV_RANGE_LEVEL || !OPTIMIZATION(spread_loads))
+    if (!node->store || !OPTIMIZATION(spread_loads))
         return 0;
     if (!table->schema || table->schema->n_shards > 1 || kv_is_temp(table->storage) ||
         cat_option_value(table->options, table->n_options, "tablets") ||

@@ -23,7 +23,7 @@ int prepared_txn_check(struct task *task, struct session *s, const char *name, s
             "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY");
     if (!catalog_overlay_empty(s->txn.overlay))
         return session_unsupported(err, "PREPARE of a transaction that has changed the catalog");
-    return kv_level_known(task, s->node->kv, KV_LEVEL_GRANTS, "prepare a transaction", err);
+    return 0;
 }
 
 int prepared_txn_prepare(struct task *task, struct session *s, const char *name, struct err *err)
@@ -35,20 +35,17 @@ int prepared_txn_prepare(struct task *task, struct session *s, const char *name,
     store_le32(note + 4, s->role_oid);
     store_le64(note + 8, env_wall_us(s->node->env) - SQL_EPOCH_US);
     store_le64(note + NOTE_TXID_AT, s->txn.txid);
-    bool has_txid = store_level(s->node->store) >= KV_LEVEL_LIVE_DATA;
     return kv_prepare_transaction(task, txn, catalog_storage_schema(CATALOG_NAME),
-                                  view_of(name, (uint32_t)strlen(name)),
-                                  view_of(note, has_txid ? NOTE_BYTES : NOTE_TXID_AT), err);
+                                  view_of(name, (uint32_t)strlen(name)), view_of(note, NOTE_BYTES),
+                                  err);
 }
 
-/* Lists the prepared transactions in storage. If the cluster version is below KV_LEVEL_GRANTS, it
- * returns an empty list without sending a request, because older leaders do not know the request
- * and cannot have prepared transactions. */
+/* Lists the prepared transactions in storage. */
 static int list(struct task *task, const struct session *s, struct arena *arena,
                 struct kv_prepared_xact **out, uint32_t *n, struct err *err)
 {
     *n = 0;
-    if (!s->node->store || store_level(s->node->store) < KV_LEVEL_GRANTS)
+    if (!s->node->store)
         return 0;
     return kv_prepared_xact_list(task, s->node->kv, catalog_storage_schema(CATALOG_NAME), arena,
                                  out, n, err);

@@ -5,7 +5,7 @@
  * name by locking a key in CATALOG_NAME. The SQL layer attaches this note to each transaction:
  *
  *     u32 database OID, u32 owner OID, i64 time of PREPARE (microseconds since 2000),
- *     and from cluster version 13 on, u64 transaction ID (session_txid.h) or 0
+  *     u64 transaction ID (session_txid.h) or 0, which a note from before store format 9 lacks
  */
 #ifndef CAIRN_SERVER_SESSION_PREPARED_TXN_H
 #define CAIRN_SERVER_SESSION_PREPARED_TXN_H

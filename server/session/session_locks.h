@@ -10,7 +10,7 @@ struct object_hold {
     uint32_t oid;
     /* The physical table on which the replicated table lock is held, or 0 if there is none. */
     storage_id storage;
-    uint8_t mode; /* An enum kv_table_lock. */
+    enum kv_table_lock mode;
     bool waits;
     /* For a strong lock (SHARE UPDATE EXCLUSIVE or above) without a replicated table lock, `marks`
      * holds the serial number under which each node has recorded the lock request, indexed by node
@@ -48,7 +48,7 @@ struct object_locks {
 /* The table lock that a statement waits for. */
 struct object_awaited {
     uint32_t oid; /* 0: it does not */
-    uint8_t mode; /* enum kv_table_lock */
+    enum kv_table_lock mode;
     uint64_t since_us;
 };
 

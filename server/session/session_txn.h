@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "storage/kv.h"
 
-enum txn_block { TXN_NONE, TXN_IMPLICIT, TXN_BLOCK, TXN_FAILED };
+enum txn_block : uint8_t { TXN_NONE, TXN_IMPLICIT, TXN_BLOCK, TXN_FAILED };
 
 struct session_savepoint {
     struct session_savepoint *outer;
@@ -22,7 +22,7 @@ struct session_savepoint {
 };
 
 struct session_txn {
-    uint8_t block; /* enum txn_block */
+    enum txn_block block;
     bool read_only, deferrable;
     uint8_t isolation;       /* enum kv_isolation */
     bool uncommitted;        /* asked for as READ UNCOMMITTED, which is called so and is none */

@@ -30,9 +30,9 @@ struct sql_node {
     struct exec_remote *_Atomic remote; /* fragments on other nodes, once there are any */
     struct log *log;
     struct node_catalog *catalog;
-    struct object_node *locks;               /* server/lock */
-    struct ddl_node *ddl;                    /* server/schema/common/ddl_node.c */
-    struct task *sweeper;                    /* maintenance/temp_sweep.c; core 0's */
+    struct object_node *locks; /* server/lock */
+    struct ddl_node *ddl;      /* server/schema/common/ddl_node.c */
+    bool is_upgrading;         /* Steps of upgrade/catalog.c must precede the sessions. Core 0's. */
     _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
     struct notify_node *notify;              /* server/notify */
     struct login_node *login;                /* server/security; NULL: --insecure */

@@ -131,8 +131,7 @@ static bool accepts_statements(const struct session *s, node_id leader)
     struct sql_node *node = s->node;
     bool has_same_build = rpc_version_of(node->rpc, leader).build ==
                           rpc_version_of(node->rpc, kv_self(node->kv)).build;
-    return has_same_build && store_level(node->store) >= KV_LEVEL_ROUND_TRIPS &&
-           store_node_alive(node->store, leader);
+    return has_same_build && store_node_alive(node->store, leader);
 }
 
 /* Returns an array that tells for each group whether it has a table of the session's database. */

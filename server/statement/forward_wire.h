@@ -57,7 +57,7 @@ struct forward_result {
     char tag[FORWARD_TAG_BYTES]; /* The tag of the last statement, which follows the commit. */
 };
 
-enum forward_status {
+enum forward_status : uint8_t {
     FORWARD_COMMITTED,
     FORWARD_FAILED,       /* The statement was rolled back. Its error follows. */
     FORWARD_NEEDS_ORIGIN, /* It was rolled back because it cannot run in a proxy. */
@@ -76,7 +76,7 @@ struct forward_done {
     struct kv_commit_ticket next; /* Its slot is 0 if the stream ends. */
     hlc_time clock;
     uint32_t round_trips;
-    uint8_t status; /* An enum forward_status. */
+    enum forward_status status;
     bool has_late_notice;
 };
 

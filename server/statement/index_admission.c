@@ -55,7 +55,7 @@ static int admit_in_session(struct task *task, struct session *s, void *index_oi
 
 static int rebuild_in_session(struct task *task, struct session *s, void *arg, struct err *err)
 {
-    static const char text[] = "rebuild of an index for other libraries";
+    static const char text[] = "rebuild of an index after an upgrade of Cairn or a library";
     struct ddl_stamp_step *step = arg;
     session_message_begin(task, s, text, sizeof text - 1);
     int rc = commit_step(task, s, step, err);

@@ -24,12 +24,6 @@ uint64_t session_memtable_limit(const struct sql_node *node);
 uint64_t session_cache_limit(const struct sql_node *node);
 /* Returns the size of the statements' pool in bytes, which is the rest of node_mem_limit. */
 uint64_t session_pool_limit(const struct sql_node *node);
-/* Checks, once the catalog is loaded, that every table has the tablets that its descriptor lists.
- * Repairs what it can and logs the names of the remaining tables. Other tables are served
- * regardless. Sets *behind if this node's replicas are still lagging after `patience_ms`, in which
- * case the caller should try again later. */
-int ddl_check_storages(struct task *task, struct sql_node *node, uint32_t patience_ms, bool *behind,
-                       struct err *err) MUST_CHECK;
 
 /* ---- creating and destroying a session ---- */
 

@@ -46,19 +46,6 @@ static void run_reading(struct task *task, void *arg)
     r->rc = r->config->read(r->config->source, &r->keys, r->err);
 }
 
-/* Refuses to encrypt a store in a multi-node cluster until its upgrade is finalized. Until then a
- * downgrade must remain possible, and an older version could not open the encrypted store. */
-static int check_level(const struct store_dir *dir, struct err *err)
-{
-    if (!dir->has_identity || !dir->identity.complete ||
-        store_identity_level(&dir->identity) >= KV_LEVEL_GRANTS ||
-        node_set_count(store_identity_known(&dir->identity)) == 1)
-        return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "cannot encrypt a store before the upgrade is finalized");
-    return err_hint(err, "Start without --store-key, and run \"cairnctl upgrade finalize\".");
-}
-
 static int open_keys(struct task *task, struct encryption *e, const struct store_dir *dir,
                      struct err *err)
 {
@@ -73,8 +60,6 @@ static int open_keys(struct task *task, struct encryption *e, const struct store
     }
     if (!e->config.source)
         return 0;
-    if (!exists && check_level(dir, err))
-        return err->code;
     e->ring = keyring_of(task->env);
     job_run(task, run_reading, &r);
     if (!r.rc)

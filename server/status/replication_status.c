@@ -14,8 +14,6 @@
 #include "storage/tablet/store.h"
 
 enum { LAG_S_MAX = 60, INACTIVE_S_MAX = 600 };
-/* A failing subscription repeats its error within this time. */
-enum { RECENT_ERROR_S = 15 };
 
 struct subscription_summary {
     uint32_t oid;
@@ -81,10 +79,6 @@ static int read_states(struct job_txn *t, void *arg, struct err *err)
         s->is_enabled = control.is_enabled;
         s->has_slot = *control.slot;
         s->is_copying = status.activity.epoch == control.epoch && status.activity.copy_oid;
-        if (store_level(t->node->store) < SUBSCRIPTION_HEALTH_LEVEL)
-            status.health.is_apply_failing =
-                status.error.time_us &&
-                measure_age_s(t->node, status.error.time_us) < RECENT_ERROR_S;
         s->is_failing =
             s->has_slot && (status.health.is_apply_failing || status.health.is_copy_failing);
         s->error_count =

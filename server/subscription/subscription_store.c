@@ -76,8 +76,7 @@ static int put_row(struct job_txn *t, struct job_key key, const struct field *f,
                    struct err *err)
 {
     struct buf out = {0};
-    uint8_t version = store_level(t->node->store) >= SUBSCRIPTION_HEALTH_LEVEL ? FORMAT_VERSION : 1;
-    for (buf_put_u8(&out, version); f->size && (version > 1 || !f->is_added); f++) {
+    for (buf_put_u8(&out, FORMAT_VERSION); f->size; f++) {
         uint64_t number;
         if (f->is_text)
             buf_put_sized(&out, value + f->offset, strlen(value + f->offset));

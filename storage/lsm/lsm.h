@@ -69,7 +69,6 @@ struct lsm_node_config {
     uint32_t open_files_max;                            /* 0 = 256 */
     uint32_t compactions_max;                           /* at once; 0 = 1 */
     uint32_t core_count;                                /* The cores that use lsm_share.h. */
-    const _Atomic uint32_t *level; /* the cluster's: what files may be like; NULL = the first */
     void (*on_fatal)(void *arg, const struct err *err); /* any thread */
     void *fatal_arg;
 };

@@ -235,11 +235,9 @@ static void begin_output(struct lsm *lsm, struct flush_job *job)
 void lsm_log_tombstones(const struct lsm *lsm, struct manifest_edit *edit,
                         const struct tombstone_log *log)
 {
-    const _Atomic uint32_t *level = lsm->node->config.level;
     storage_id home = lsm->schema->schema->home;
     /* All tables of the catalog have one home, as if they were its indexes. */
-    if (level && atomic_load(level) >= BACKUP_HOLD_LEVEL &&
-        (home == lsm->id.storage || home == BACKUP_OBJECTS))
+    if (home == lsm->id.storage || home == BACKUP_OBJECTS)
         manifest_put_tombstones(&edit->body, lsm->id, log);
 }
 

@@ -24,11 +24,6 @@ void lsm_out_done(struct lsm_out *out)
     free(out->files);
 }
 
-static bool has_level(const struct lsm_out *out, uint32_t level)
-{
-    return out->node->config.level && atomic_load(out->node->config.level) >= level;
-}
-
 static bool is_index(const struct kv_schema *s)
 {
     return s->home && s->home != s->id;
@@ -38,8 +33,6 @@ static bool is_index(const struct kv_schema *s)
  * and soon gone. */
 static enum sst_codec choose_codec(const struct lsm_out *out)
 {
-    if (!has_level(out, LSM_LEVEL_COMPRESSED))
-        return SST_CODEC_NONE;
     bool stays = out->run == 0 && out->schema->home && !kv_is_temp(out->schema->id);
     return stays ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
 }
@@ -74,7 +67,6 @@ static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
                                         .uid = out->uid,
                                         .block_bytes = lsm_out_block_bytes(out),
                                         .for_scans = out->large && !is_index(out->schema),
-                                        .with_pages = has_level(out, LSM_LEVEL_PAGED),
                                         .codec = choose_codec(out),
                                         .without_filter = is_read_by_ranges(out),
                                         .without_hash = !out->is_compared,

@@ -21,10 +21,10 @@
  *      6 group       group index inline bytes
  *      7 group       group index number size crc (a file of its own)
  *      8 drop group  group                                  9 next number   number
- *     11 file        as 3; all its rows have the timestamp max_ts (level 9)
- *     12 tombstones  storage shard forgotten_ts versions: added to its tombstone log (level 13)
+ *     11 file        as 3; all its rows have the timestamp max_ts
+ *     12 tombstones  storage shard forgotten_ts versions: added to its tombstone log
  *
- * From level 15 on, bits 16 to 31 of `shard` are tablet_id.guest_group.
+ * Bits 16 to 31 of `shard` are tablet_id.guest_group.
  *
  * In an encrypted store a body is the byte 10 and a sealed record (base/crypto/keyring.h) of such a
  * list, for generation and number (u64). The checksum covers the sealed bytes.

@@ -10,7 +10,7 @@
  *               payload for EXPLAIN: JSON
  *               payload for RECOVER and RECOVER_EMPTY: recovery_plan.h
  *
- * Older releases neither send nor read the fields in brackets. The decoders fail with
+ * The fields in brackets are optional. The decoders fail with
  * protocol_violation (08P01) on malformed input.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_ADMIN_MSG_H

@@ -182,9 +182,9 @@ uint32_t balance_doubled(uint32_t n_groups, uint32_t needed, uint32_t max)
     return n_groups;
 }
 
-uint32_t balance_groups_goal(const struct balance_view *view, uint32_t needed, uint32_t level)
+uint32_t balance_groups_goal(const struct balance_view *view, uint32_t needed)
 {
-    uint32_t max = place_data_groups_max(level);
+    uint32_t max = PLACE_DATA_GROUPS_MAX;
     uint32_t goal = balance_doubled(view->n_groups - 1 - view->other_groups, needed, max);
     return goal + view->other_groups <= max ? goal : max - view->other_groups;
 }

@@ -142,8 +142,8 @@ struct node_set balance_leader_region(const struct balance_view *view,
                                       const struct balance_group *g);
 /* Returns `n_groups`, doubled until it reaches `needed` or would exceed `max`. */
 uint32_t balance_doubled(uint32_t n_groups, uint32_t needed, uint32_t max);
-/* Returns the `groups_goal` for `needed` groups, within the limit of the cluster version. */
-uint32_t balance_groups_goal(const struct balance_view *view, uint32_t needed, uint32_t level);
+/* Returns the `groups_goal` for `needed` groups, within PLACE_DATA_GROUPS_MAX. */
+uint32_t balance_groups_goal(const struct balance_view *view, uint32_t needed);
 /* Applies all the BALANCE_ADD steps that are due to the view. The next step must be one of them. */
 void balance_add_groups(struct balance_view *view);
 /* Updates the view to what it will be after the step has completed. */

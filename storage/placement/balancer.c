@@ -327,7 +327,7 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
     struct rpc_reply reply;
     struct node_stats_answer answer;
     struct err ignored; /* If the request fails, the node's groups simply have no known leader. */
-    bool counts = leaders && rpc_version_of(b->rpc, node).level >= NODE_STATS_REQUESTS_LEVEL;
+    bool counts = leaders != NULL;
     bool samples = counts && b->seen.sampled_rounds_left;
     uint64_t table, requests;
     node_stats_request_put(&msg, advice,
@@ -449,8 +449,8 @@ static void end_workload_round(struct balancer *b, struct store *store, struct n
         workload_end_round(&b->workload, atomic_load(&b->cpu_percent) / 100.0,
                            env_mono_ns(store_env(store)));
     }
-    if (requests >= SAMPLED_REQUESTS && store_level(store) >= WORKLOAD_LEVEL &&
-        atomic_load(&b->delay_ms) >= 0 && env_process_cpu_ns(store_env(store)))
+    if (requests >= SAMPLED_REQUESTS && atomic_load(&b->delay_ms) >= 0 &&
+        env_process_cpu_ns(store_env(store)))
         seen->sampled_rounds_left = SAMPLED_ROUNDS;
     else if (seen->sampled_rounds_left && !--seen->sampled_rounds_left)
         workload_reset(&b->workload);
@@ -468,21 +468,17 @@ static void note_leader(struct balancer *b, uint32_t group, uint32_t leader)
         workload_restart(&b->workload);
 }
 
-/* Ends a round of table load measurement. Until a rolling upgrade is finalized, some nodes may not
- * count requests, so the measurements are discarded. */
+/* Ends a round of table load measurement. */
 static void classify_tables(struct balancer *b, struct store *store)
 {
     struct table_load_limits limits = {atomic_load(&b->hot_per_second),
                                        ns_or_never(atomic_load(&b->delay_ms)),
                                        ns_or_never(atomic_load(&b->cold_ms))};
-    if (store_level(store) < NODE_STATS_REQUESTS_LEVEL)
-        table_load_reset(&b->heat);
-    else
-        table_load_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
+    table_load_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
 }
 
 /* Ends a round of counting each node's requests. The shares are known only if all the nodes in
- * `asked` have reported, in this round and at its start. Nodes of earlier releases never do. */
+ * `asked` have reported, in this round and at its start. */
 static void end_request_round(struct watch *seen, struct store *store, struct node_set asked)
 {
     mono_ns now = env_mono_ns(store_env(store));
@@ -529,7 +525,7 @@ void balancer_collect_stats(struct task *task, struct balancer *b, struct store 
     leader_affinity_take_over(&b->seen.of_group[PLACE_SYSTEM_GROUP].affinity, b->follower_rounds,
                               env_mono_ns(task->env));
     b->follower_rounds = 0;
-    if (store_level(store) < STORE_SPREAD_LEVEL || node_set_count(store_nodes(store)) == 1)
+    if (node_set_count(store_nodes(store)) == 1)
         return;
     for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
         if (store_node_alive(store, node))
@@ -601,11 +597,10 @@ static void fill_view(struct balancer *b, struct store *store,
     uint32_t needed = node_set_count(v->nodes);
     needed = b->seen.groups_needed[0] > needed ? b->seen.groups_needed[0] : needed;
     fill_regions(b, sight, now);
-    bool scales_out = store_level(store) >= KV_LEVEL_SCALE_OUT;
-    v->groups_goal = scales_out ? balance_groups_goal(v, needed, store_level(store)) : 0;
+    v->groups_goal = balance_groups_goal(v, needed);
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
-        bool is_loaded = scales_out && w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;
+        bool is_loaded = w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;
         bool has_ranges = b->tablet_bytes_max && w->range_bytes;
         v->groups[i] = (struct balance_group){
             .holders = store_group_holders(store, i + 1),
@@ -655,8 +650,6 @@ static bool is_off(const struct balancer *b, const struct store *store, struct b
     const char *why = NULL;
     if (node_set_count(store_group_holders(store, PLACE_SYSTEM_GROUP)) < PLACE_REPLICAS)
         why = "rebalancing requires at least three nodes";
-    else if (store_level(store) < STORE_SPREAD_LEVEL)
-        why = "rebalancing is disabled until the upgrade is finalized";
     else if (atomic_load(&b->delay_ms) < 0)
         why = "rebalancing is disabled: rebalance_delay is -1";
     *step = (struct balance_step){0};
@@ -723,8 +716,7 @@ static bool may_change_record(const struct balancer *b, const struct store *stor
 {
     if (sight->has_propagated)
         return true;
-    if (first->group == PLACE_SYSTEM_GROUP || store_level(store) < KV_LEVEL_SCALE_OUT ||
-        !node_set_equal(sight->current, sight->alive))
+    if (first->group == PLACE_SYSTEM_GROUP || !node_set_equal(sight->current, sight->alive))
         return false;
     struct store_identity *next = mem_alloc(sizeof *next);
     struct cluster_observation later = *sight;
@@ -779,7 +771,7 @@ void balancer_change_record(const struct balancer *b, struct store_identity *id,
 bool balancer_can_add_groups(const struct balancer *b, const struct store *store)
 {
     struct balance_step unused;
-    return store_level(store) >= KV_LEVEL_SCALE_OUT && !is_off(b, store, &unused);
+    return !is_off(b, store, &unused);
 }
 
 void balancer_check_leaders(struct balancer *b, struct store *store,

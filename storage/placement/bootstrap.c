@@ -68,11 +68,29 @@ static int check_encryption(const struct join_list *list, int self,
     return 0;
 }
 
+int bootstrap_refuse_older(const char *address, struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "node at %s needs cluster version %d to share a cluster with this node", address,
+            CLUSTER_VERSION_OLDEST);
+    return err_hint(err, "First upgrade the other nodes, and run \"cairnctl upgrade finalize\".");
+}
+
+static int check_releases(const struct join_list *list, int self, const struct bootstrap_stand *me,
+                          const struct bootstrap_stand *others, struct err *err)
+{
+    for (uint32_t i = 0; i < list->count && !me->complete; i++)
+        if ((int)i != self && others[i].answered && others[i].level < CLUSTER_VERSION_OLDEST)
+            return bootstrap_refuse_older(list->addresses[i], err);
+    return 0;
+}
+
 enum bootstrap_action bootstrap_decide(const struct join_list *list, int self,
                                        const struct bootstrap_stand *me,
                                        const struct bootstrap_stand *others, struct err *err)
 {
-    if (check_encryption(list, self, me, others, err))
+    if (check_encryption(list, self, me, others, err) ||
+        check_releases(list, self, me, others, err))
         return BOOTSTRAP_FAIL;
     for (uint32_t i = 0; i < list->count && !me->has_identity; i++)
         if ((int)i != self && others[i].answered && others[i].complete)
@@ -108,6 +126,8 @@ int bootstrap_check_offer(const struct join_list *list, int self, const struct b
         memcpy(other.cluster_id, offer->cluster_id, 16);
         return fail_other_cluster(me, &other, offer->nodes[0].rpc, err);
     }
+    if (offer->level < CLUSTER_VERSION_OLDEST)
+        return bootstrap_refuse_older(offer->nodes[0].rpc, err);
     bool same = offer->n_nodes == list->count && self >= 0 &&
                 offer->node_id == (uint32_t)self + 1 && !offer->complete;
     for (uint32_t i = 0; same && i < list->count; i++)
@@ -162,6 +182,7 @@ void bootstrap_put_stand(struct buf *out, const struct bootstrap_stand *stand,
     buf_put_sized(out, stand->http, strlen(stand->http));
     buf_put_le32(out, stand->level);
     buf_put_u8(out, stand->is_encrypted);
+    buf_put_le32(out, stand->cluster_version);
 }
 
 void bootstrap_put_offer(struct buf *out, const struct store_identity *identity)
@@ -217,6 +238,7 @@ int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *li
     store_text_take(&in, s.http, sizeof s.http);
     s.level = buf_reader_left(&in) ? buf_take_le32(&in) : 0;
     s.is_encrypted = buf_reader_left(&in) && buf_take_u8(&in);
+    s.cluster_version = buf_reader_left(&in) ? buf_take_le32(&in) : 0;
     if (in.bad)
         return refuse_message(err);
     *out = s;

@@ -25,7 +25,7 @@
  *     ASK     u8 version=1, u8 kind=1, u64 nonce, list
  *     STAND u8 version, u8 kind=2, u64 nonce, u8 has identity, u8 complete, u8[16] cluster id, u32
  *     node id, list, sized rpc, sql, http address of the answering node, u32 level of its program,
- *     u8 its store is encrypted
+ *     u8 its store is encrypted, u32 the cluster version of its store
  *     OFFER   u8 version, u8 kind=3, sized identity (store_dir.h) of the receiving node
  *     (list = varint count, sized addresses; nonce: drawn at start, tells a node its own address in
  *     the list)
@@ -48,6 +48,7 @@ struct bootstrap_stand {
     uint8_t cluster_id[16];
     uint32_t node_id;
     uint32_t level; /* of its program; 0: one that does not say */
+    uint32_t cluster_version; /* Of its store, or 0 if it does not say. */
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
 };
 
@@ -83,5 +84,7 @@ int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *li
                          struct bootstrap_stand *out, struct err *err) MUST_CHECK;
 int bootstrap_take_offer(const void *msg, size_t len, struct store_identity *out,
                          struct err *err) MUST_CHECK;
+/* Fails because the node at `address` belongs to a cluster that is too old for a new node. */
+int bootstrap_refuse_older(const char *address, struct err *err) MUST_CHECK;
 
 #endif

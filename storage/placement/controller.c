@@ -117,40 +117,23 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     sight->has_older_commits |= awaits_reports && store_has_regions(store);
 }
 
-static bool is_recovery(uint8_t verb)
+/* The controller of an earlier release would finalize the upgrade to its own version. */
+static int check_upgraded(struct placement_controller *s, struct node_set alive, struct err *err)
 {
-    return verb == ADMIN_RECOVER || verb == ADMIN_RECOVER_EMPTY;
-}
-
-/* Fails if a node in `alive` runs a release that is too old for the command. A node that is down
- * cannot be checked. It is rejected later if it returns with such a release. */
-static int check_versions(struct placement_controller *s, struct node_set alive, uint8_t verb,
-                          struct err *err)
-{
-    /* The controller of an older release does not know this command. */
-    bool finalizes = verb == ADMIN_FINALIZE;
-    bool sets = verb == ADMIN_SET_ZONE || verb == ADMIN_SET_REPLICATION;
-    bool places = verb >= ADMIN_SET_REGION && verb <= ADMIN_SHOW_TABLESPACE;
-    uint32_t needed = finalizes               ? rpc_own_level(s->rpc)
-                      : places                ? REGION_LEVEL
-                      : is_recovery(verb)     ? RECOVERY_LEVEL
-                      : sets                  ? STORE_ZONE_LEVEL
-                      : verb == ADMIN_EXPLAIN ? STORE_SPREAD_LEVEL
-                                              : STORE_ROSTER_LEVEL;
-    const char *what = finalizes               ? "the upgrade cannot be finalized"
-                       : places                ? "regions and tablespaces cannot be used"
-                       : is_recovery(verb)     ? "a group cannot be recovered"
-                       : sets                  ? "zones and the replication factor cannot be set"
-                       : verb == ADMIN_EXPLAIN ? "rebalancing is disabled"
-                                               : "nodes cannot join, drain or leave";
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
-        if (rpc_version_of(s->rpc, node).level >= needed)
+        if (rpc_version_of(s->rpc, node).level >= rpc_own_level(s->rpc))
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "%s while node %u runs an older version of Cairn", what, node);
+                "the upgrade cannot be finalized while node %u runs an older version of Cairn",
+                node);
         return err_hint(err, "Upgrade that node first.");
     }
     return 0;
+}
+
+static bool is_recovery(uint8_t verb)
+{
+    return verb == ADMIN_RECOVER || verb == ADMIN_RECOVER_EMPTY;
 }
 
 static int fail_no_leader(struct err *err)
@@ -185,7 +168,7 @@ static bool is_at_rest(const struct placement_controller *s,
                        const struct cluster_observation *sight)
 {
     const struct store_identity *id = &s->dir->identity;
-    return s->rest_version == id->roster.version && s->rest_level == store_identity_level(id) &&
+    return s->rest_version == id->roster.version && s->rest_level == id->level &&
            !memcmp((const char *)&s->rest_sight, (const char *)sight, sizeof *sight);
 }
 
@@ -199,7 +182,7 @@ static void plan_step(struct placement_controller *s, struct store_identity *nex
 
     memcpy(&s->rest_sight, sight, sizeof *sight);
     s->rest_version = s->dir->identity.roster.version;
-    s->rest_level = store_identity_level(&s->dir->identity);
+    s->rest_level = s->dir->identity.level;
 }
 
 uint64_t controller_plan_count(const struct placement_controller *placement_controller)
@@ -219,8 +202,9 @@ static int decide(struct task *task, struct placement_controller *s, struct stor
 
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
-    int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
-    if (order && order->verb == ADMIN_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
+    bool finalizes = order && order->verb == ADMIN_FINALIZE;
+    int rc = finalizes ? check_upgraded(s, sight.alive, err) : 0;
+    if (finalizes && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
             node_set_add(&sight.alive, node);
             sight.levels[node] = rpc_own_level(s->rpc);
@@ -275,9 +259,7 @@ static int recover_groups(struct task *task, struct placement_controller *s, str
     /* If another record is committed during the survey, this one is rejected (M1). */
     *next = s->dir->identity;
     observe_nodes(s, store, &sight);
-    int rc = check_versions(s, sight.alive, order->verb, err);
-    if (!rc)
-        rc = replica_survey_run(task, store, s->rpc, survey, err);
+    int rc = replica_survey_run(task, store, s->rpc, survey, err);
     if (!rc)
         rc = recovery_plan_apply(next, &sight, survey, order, out, report, err);
     if (!rc && out->changed && !order->dry_run) {
@@ -372,9 +354,9 @@ static int announce_zone(struct task *task, struct placement_controller *s, stru
     struct admin_command order = {.verb = ADMIN_SET_ZONE, .node.id = id->node_id};
     struct admin_result outcome;
     const struct store_node *self = &id->nodes[id->node_id - 1];
-    if (*s->region && id->level >= REGION_LEVEL && strcmp(self->region, s->region) != 0)
+    if (*s->region && strcmp(self->region, s->region) != 0)
         order.verb = ADMIN_SET_REGION;
-    else if (!*s->zone || id->level < STORE_ZONE_LEVEL || strcmp(self->zone, s->zone) == 0)
+    else if (!*s->zone || strcmp(self->zone, s->zone) == 0)
         return 0;
     memcpy(order.node.region, s->region, sizeof s->region);
     memcpy(order.node.zone, s->zone, sizeof s->zone);
@@ -388,10 +370,6 @@ static void run_balancing(struct task *task, void *arg)
     struct placement_controller *s = arg;
     struct store *store = atomic_load(&s->store);
     struct err err;
-    if (*s->zone && store_level(store) < STORE_ZONE_LEVEL)
-        log_event(task->env->log, LOG_WARN, "zone_needs_upgrade", LOG_TEXT("zone", s->zone));
-    if (*s->region && store_level(store) < REGION_LEVEL)
-        log_event(task->env->log, LOG_WARN, "region_needs_upgrade", LOG_TEXT("region", s->region));
     while (!task_sleep(task, BALANCE_MS * MS, &err)) {
         if (announce_zone(task, s, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
@@ -445,9 +423,8 @@ static uint32_t request_groups(struct placement_controller *s, struct store *sto
                                uint32_t tablespace, uint32_t wanted)
 {
     uint32_t count = store_tablespace_groups(store, tablespace, NULL);
-    uint32_t max = place_data_groups_max(store_level(store));
-    uint32_t room = max - store_data_group_count(store);
-    uint32_t goal = balance_doubled(count, wanted, max);
+    uint32_t room = PLACE_DATA_GROUPS_MAX - store_data_group_count(store);
+    uint32_t goal = balance_doubled(count, wanted, PLACE_DATA_GROUPS_MAX);
     while (goal > count + room)
         goal /= 2;
     bool is_possible = balancer_can_add_groups(s->balancer, store);
@@ -551,7 +528,7 @@ static int forward_to_controller(struct task *task, struct placement_controller 
         for (node_id to = 0; (to = node_set_next(store_nodes(store), to));) {
             if (!store_node_alive(store, to))
                 continue;
-            int rc = check_versions(s, node_set_of(to), order.verb, err);
+            int rc = order.verb == ADMIN_FINALIZE ? check_upgraded(s, node_set_of(to), err) : 0;
             if (!rc)
                 rc = call_controller(task, s, to, &order, reply, err);
             if (!placement_may_ask_again(rc))

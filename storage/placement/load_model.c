@@ -186,9 +186,8 @@ static void list_groups(struct load_model *m)
     }
     m->new_group_end = v->group_end;
     uint32_t group_count = move_view_count_groups(v, v->group_end);
-    /* Groups are added for CPU time only within the limit of every cluster version. */
     if (group_count >= m->usable_core_count ||
-        2 * group_count + v->foreign_count > PLACE_DATA_GROUPS_OLD_MAX)
+        2 * group_count + v->foreign_count > PLACE_DATA_GROUPS_MAX)
         return;
     for (uint32_t core = 0; core < m->core_count; core++) {
         uint32_t node = m->node_of_core[core];

@@ -85,7 +85,7 @@ uint32_t membership_wanted_replicas(const struct store_identity *id, uint32_t gr
     struct zone_map zones;
     struct node_set staying = store_identity_staying(id);
     uint32_t factor = store_identity_replication_factor(id);
-    if (group != PLACE_SYSTEM_GROUP || id->level < STORE_ZONE_LEVEL)
+    if (group != PLACE_SYSTEM_GROUP)
         return factor;
     /* A node that is joining has yet to record its region, and must not pass for a new one. */
     struct node_set labeled = region_find_labeled(id);
@@ -227,7 +227,7 @@ static bool set_node_state(struct store_identity *id, struct node_set nodes, enu
                                         [GONE] = "has left"};
     struct store_roster *r = &id->roster;
     uint32_t node = node_set_next(nodes, 0);
-    if (node && to == GONE && id->level >= STORE_REUSE_LEVEL)
+    if (node && to == GONE)
         id->nodes[node - 1].removed_version = r->version + 1;
     node_set_remove(&r->aside, node);
     node_set_remove(&r->spare, node);
@@ -300,7 +300,6 @@ static bool update_spare_nodes(struct store_identity *id, const struct cluster_o
 static bool follow_vote_plan(struct store_identity *id, const struct cluster_observation *sight,
                              const struct vote_plan *plan, struct admin_result *out)
 {
-    struct store_roster *r = &id->roster;
     struct node_set needless = plan->needless;
     if (!node_set_is_subset(needless, sight->alive))
         return is_settled_where_up(id, sight, PLACE_SYSTEM_GROUP) &&
@@ -312,19 +311,8 @@ static bool follow_vote_plan(struct store_identity *id, const struct cluster_obs
         node_set_minus(node_set_intersect(sight->in_place, plan->wanted), plan->voters);
     if (change_vote(id, plan, ready, out))
         return true;
-    if (id->level >= STORE_REUSE_LEVEL)
-        return update_spare_nodes(id, sight, out) ||
-               (is_settled(id, sight) && change_vote(id, plan, needless, out));
-
-    if (set_node_state(id,
-                       node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
-                       SPARE, out))
-        return true;
-    struct node_set going = plan->departing;
-    return is_settled(id, sight) &&
-           (change_vote(id, plan, needless, out) ||
-            set_node_state(id, node_set_intersect(going, r->spare), INACTIVE, out) ||
-            set_node_state(id, node_set_intersect(going, r->aside), GONE, out));
+    return update_spare_nodes(id, sight, out) ||
+           (is_settled(id, sight) && change_vote(id, plan, needless, out));
 }
 
 static bool update_voting_nodes(struct store_identity *id, const struct cluster_observation *sight,
@@ -353,7 +341,6 @@ void membership_rebalance(struct store_identity *id, const struct balance_step *
 {
     struct store_roster *r = &id->roster;
     struct node_set ends = node_set_with(node_set_of(step->from), step->to);
-    assert(id->level >= STORE_SPREAD_LEVEL);
     membership_init_record(id);
     if (step->kind == BALANCE_ADD) {
         assert(step->group == id->n_data_groups + 2);
@@ -609,10 +596,10 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
                     struct admin_result *out, struct err *err)
 {
     struct node_set needed = node_set_union(store_identity_staying(id), sight->alive);
-    uint32_t level = store_identity_level(id);
+    uint32_t level = id->level;
     for (uint32_t node = 0; (node = node_set_next(sight->alive, node));)
         level = sight->levels[node] > level ? sight->levels[node] : level;
-    out->changed = level > store_identity_level(id);
+    out->changed = level > id->level;
     for (uint32_t node = 0; out->changed && (node = node_set_next(needed, node));) {
         bool is_alive = node_set_has(sight->alive, node);
         if (is_alive && sight->levels[node] == level)
@@ -638,22 +625,10 @@ static int finalize(struct store_identity *id, const struct cluster_observation 
     return 0;
 }
 
-static int check_level(const struct store_identity *id, uint32_t level, const char *what,
-                       struct err *err)
-{
-    if (id->level >= level)
-        return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "%s cannot be set until the upgrade is finalized", what);
-    return err_hint(err, "Upgrade all nodes, and then run: cairnctl upgrade finalize");
-}
-
 static int set_zone(struct store_identity *id, const char *zone, struct admin_result *out,
                     struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
-    if (check_level(id, STORE_ZONE_LEVEL, "a zone", err))
-        return err->code;
     if (!zone_name_is_valid(zone))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid zone name");
     out->changed = strcmp(node->zone, zone) != 0;
@@ -667,8 +642,7 @@ static int set_region(struct store_identity *id, const struct store_node *given,
                       struct admin_result *out, struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
-    if (check_level(id, REGION_LEVEL, "a region", err) ||
-        (*given->zone && set_zone(id, given->zone, out, err)))
+    if (*given->zone && set_zone(id, given->zone, out, err))
         return err->code;
     if (!zone_name_is_valid(given->region))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid region name");
@@ -691,8 +665,6 @@ static int set_replication(struct store_identity *id, const struct cluster_obser
                        "the replication factor must be %d or %d", PLACE_REPLICAS,
                        PLACE_REPLICAS_MAX);
     out->changed = factor != store_identity_replication_factor(id);
-    if (out->changed && check_level(id, STORE_ZONE_LEVEL, "the replication factor", err))
-        return err->code;
     if (n_nodes < factor && !id->roster.replication_factor) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "%u replicas need at least %u nodes, but the cluster has %u", factor, factor,
@@ -731,9 +703,7 @@ int membership_apply_command(struct store_identity *id, const struct cluster_obs
     else if (order->verb == ADMIN_SET_REPLICATION)
         rc = set_replication(id, sight, order->node.id, out, err);
     else if (order->verb >= ADMIN_SET_TABLESPACE && order->verb <= ADMIN_SHOW_TABLESPACE)
-        rc = check_level(id, REGION_LEVEL, "a tablespace's placement", err)
-                 ? err->code
-                 : region_plan_apply_command(id, sight, order, out, err);
+        rc = region_plan_apply_command(id, sight, order, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))

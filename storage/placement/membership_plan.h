@@ -65,7 +65,7 @@ struct cluster_observation {
 
 /* The administrative commands. Their numbers are sent between nodes, so only append to this list.
  */
-enum admin_command_kind {
+enum admin_command_kind : uint8_t {
     ADMIN_JOIN = 1,
     ADMIN_DRAIN,
     ADMIN_DECOMMISSION,
@@ -84,10 +84,10 @@ enum admin_command_kind {
      * all groups. In place of a nonce, it has the ID of the plan. */
     ADMIN_RECOVER,
     ADMIN_RECOVER_EMPTY, /* The same, and a group without any replica is created empty. */
-    /* Asks the balancer for as many data groups as the node ID says (WORKLOAD_LEVEL). The result's
+    /* Asks the balancer for as many data groups as the node ID says. The result's
      * node is the number that the cluster is going to have. */
     ADMIN_ADD_GROUPS,
-    /* The following need REGION_LEVEL. The first acts as ADMIN_SET_ZONE, and also records the
+    /* It acts as ADMIN_SET_ZONE, and also records the
      * node's region. The zone may then be empty. */
     ADMIN_SET_REGION,
     /* These have a tablespace in place of a nonce, as ADMIN_ADD_GROUPS has (tablespace_admin.h). */
@@ -98,14 +98,14 @@ enum admin_command_kind {
 };
 
 struct admin_command {
-    uint8_t verb; /* An enum admin_command_kind. */
+    enum admin_command_kind verb;
     bool dry_run;
     /* The ID of the target node. For ADMIN_JOIN, the new node's addresses and nonce. For
      * ADMIN_SET_ZONE, also its zone. */
     struct store_node node;
     /* For ADMIN_JOIN, the address at which the new node reached the cluster. */
     char dialled[STORE_ADDRESS_MAX];
-    /* Whether `sequence` is set. It is not in commands from older releases and from new nodes that
+    /* Whether `sequence` is set. It is not in commands from new nodes that
      * ask to join. */
     bool has_sequence;
     /* The sequence number that the sender believes the controller expects next. */

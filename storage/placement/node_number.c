@@ -17,17 +17,9 @@ static uint32_t find_longest_free(const struct store_identity *id)
 
 int node_number_choose(const struct store_identity *id, uint32_t *number, struct err *err)
 {
-    bool may_reuse = id->level >= STORE_REUSE_LEVEL;
-    if (!may_reuse && id->n_nodes == NODE_MASK_MAX) {
-        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                "all %d node numbers of this cluster have been used", NODE_MASK_MAX);
-        return err_hint(err, "To get more numbers, upgrade all nodes, and then run: cairnctl "
-                             "upgrade finalize");
-    }
     bool has_unused = id->n_nodes < STORE_NODES_MAX;
-    *number = may_reuse && (!has_unused || id->n_nodes >= OPTIMIZATION(unused_node_numbers))
-                  ? find_longest_free(id)
-                  : 0;
+    *number =
+        !has_unused || id->n_nodes >= OPTIMIZATION(unused_node_numbers) ? find_longest_free(id) : 0;
     if (!*number && has_unused)
         *number = id->n_nodes + 1;
     if (*number)
@@ -46,7 +38,7 @@ void node_number_assign(struct store_identity *id, uint32_t number, const struct
     entry->id = number;
     entry->generation = generation;
     entry->first_group = is_reused ? PLACE_DATA_GROUP_FIRST + id->n_data_groups : 0;
-    entry->joined_version = id->level >= STORE_REUSE_LEVEL ? id->roster.version + 1 : 0;
+    entry->joined_version = id->roster.version + 1;
     entry->removed_version = 0;
     id->n_nodes += !is_reused;
     node_set_remove(&id->roster.gone, number);

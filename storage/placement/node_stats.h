@@ -13,8 +13,7 @@
  *               from version 2 on, for each tablet that the node leads and that had requests:
  *               u64 table | u64 requests from other nodes since the last such request
  *
- * Earlier releases ignore the optional byte. The entry for group 0, which does not exist, shows
- * that a node has understood it.
+  * The entry for group 0, which does not exist, shows that a node has understood the optional byte.
  *
  * A transfer request changes no stored state, so it may safely be lost, delayed or duplicated.
  * Malformed messages fail with protocol_violation (08P01).
@@ -31,8 +30,8 @@ enum { NODE_STATS_SENT = 1 << 30 };
 
 enum node_stats_version {
     NODE_STATS_BASIC = 1,
-    NODE_STATS_REQUESTS, /* It needs NODE_STATS_REQUESTS_LEVEL. */
-    NODE_STATS_WORKLOAD, /* It needs WORKLOAD_LEVEL. */
+    NODE_STATS_REQUESTS,
+    NODE_STATS_WORKLOAD,
 };
 
 struct kv;

@@ -56,6 +56,7 @@ static void fill_own_stand(const struct placement *p, struct bootstrap_stand *me
     const struct store_identity *id = &p->config.dir->identity;
     *me = (struct bootstrap_stand){.answered = true, .same_list = true, .nonce = p->nonce};
     me->level = rpc_own_level(p->config.rpc);
+    me->cluster_version = id->level;
     me->is_encrypted = p->config.is_encrypted;
     me->may_be_plain = p->config.may_be_plain;
     me->has_identity = p->config.dir->has_identity;
@@ -172,6 +173,29 @@ static int ask_all(struct task *task, struct placement *p, struct bootstrap_stan
     return rc;
 }
 
+int placement_ask_members(struct task *task, struct placement *p, struct bootstrap_stand *stands,
+                          struct err *err)
+{
+    const struct store_identity *id = &p->config.dir->identity;
+    struct node_set others = node_set_without(store_identity_known(id), id->node_id);
+    struct question *questions = mem_zalloc(id->n_nodes, sizeof *questions);
+    struct buf msg = {0};
+    bootstrap_put_ask(&msg, p->nonce, &p->list);
+
+    struct task_group group;
+    task_group_init(&group, task_core(task));
+    for (uint32_t node = 0; (node = node_set_next(others, node));) {
+        questions[node - 1] = (struct question){p, id->nodes[node - 1].rpc, &msg,
+                                                ASK_TIMEOUT_MS * MS, &stands[node - 1]};
+        task_group_spawn(&group, TASK_TXN, "bootstrap_ask", ask_one, &questions[node - 1]);
+    }
+    int rc = task_group_wait(task, &group, err);
+
+    buf_done(&msg);
+    free(questions);
+    return rc;
+}
+
 /* A node that listens on every interface does not know its name in the list, but hears itself. */
 static int find_self(struct placement *p, const struct bootstrap_stand *stands, struct err *err)
 {
@@ -211,7 +235,7 @@ static void set_identity(struct store_identity *id, void *arg)
         bool own = (int)i == p->self;
         node->id = i + 1;
         if (!own && f->stands[i].level < id->level)
-            id->level = f->stands[i].level > STORE_LEVEL_UNWRITTEN ? f->stands[i].level : 0;
+            id->level = f->stands[i].level;
         snprintf(node->rpc, sizeof node->rpc, "%s", p->list.addresses[i]);
         snprintf(node->sql, sizeof node->sql, "%s", own ? p->sql : f->stands[i].sql);
         snprintf(node->http, sizeof node->http, "%s", own ? p->http : f->stands[i].http);
@@ -323,6 +347,8 @@ static int take_welcome(struct task *task, struct placement *p, const struct rpc
     if (!rc && (!node_set_has(store_identity_known(id), outcome.node) ||
                 id->nodes[outcome.node - 1].nonce != p->nonce))
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "this node is not in the cluster membership");
+    if (!rc && id->level < CLUSTER_VERSION_OLDEST)
+        rc = bootstrap_refuse_older(id->nodes[0].rpc, err);
     id->node_id = outcome.node;
     id->boot_epoch = rc ? 0 : store_epoch_base(store_identity_generation(id));
     if (!rc)
@@ -382,13 +408,6 @@ static int join_cluster(struct task *task, struct placement *p,
     for (uint32_t i = 0; i < p->list.count; i++) {
         if (!stands[i].complete)
             continue;
-        uint32_t level = rpc_version_of(p->config.rpc, stands[i].node_id).level;
-        if (level && level < STORE_ROSTER_LEVEL) {
-            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                    "nodes cannot join while %s runs an older version of Cairn",
-                    p->list.addresses[i]);
-            return err_hint(err, "Upgrade every node of that cluster first.");
-        }
         int rc = join_through(task, p, i, err);
         *done = !rc;
         if (!rc || (!placement_may_ask_again(rc) && !may_become_reachable(task, p, err)))
@@ -568,6 +587,9 @@ static int learn_addresses(struct task *task, struct placement *p, struct bootst
                            struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
+    /* An old store stays unchanged until it has been upgraded. */
+    if (id->level < CLUSTER_VERSION_OLDEST)
+        return 0;
     if (!stand->has_identity || stand->node_id == 0 || stand->node_id > id->n_nodes)
         return 0;
     const struct store_node *node = &id->nodes[stand->node_id - 1];
@@ -628,8 +650,7 @@ static int tell_rpc(struct placement *p, struct err *err)
         if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
-    rpc_set_level_min(p->config.rpc,
-                      id->level || id->roster.version ? store_identity_level(id) : 0);
+    rpc_set_level_min(p->config.rpc, id->level);
     return 0;
 }
 

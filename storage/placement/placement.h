@@ -44,6 +44,11 @@ struct placement_config {
 
 int placement_create(const struct placement_config *config, struct placement **out,
                      struct err *err) MUST_CHECK;
+/* Asks the other nodes in the store's identity about themselves. The answer of node n goes into
+ * stands[n - 1], which must be zeroed. It may precede placement_bootstrap. */
+struct bootstrap_stand;
+int placement_ask_members(struct task *task, struct placement *placement,
+                          struct bootstrap_stand *stands, struct err *err) MUST_CHECK;
 /* Waits until the cluster is formed; cancelable. */
 int placement_bootstrap(struct task *task, struct placement *placement, struct err *err) MUST_CHECK;
 /* The other nodes of its cluster that answered it. */

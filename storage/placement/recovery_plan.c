@@ -150,11 +150,6 @@ static int plan_group(struct planner *p, uint32_t group, struct err *err)
 
 static int check_request(const struct store_identity *id, uint32_t group, struct err *err)
 {
-    if (id->level < RECOVERY_LEVEL) {
-        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "a group cannot be recovered until the upgrade is finalized");
-        return err_hint(err, "Run \"cairnctl upgrade check\" to see what prevents that.");
-    }
     if (group > 1 + id->n_data_groups)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %d does not exist", (int32_t)group);
     return 0;

@@ -124,8 +124,7 @@ static bool add_group(struct planner *p, uint32_t slot)
         node_set_add(&holders,
                      find_lightest(
                          p, region_best_additions(&goal, holders, node_set_minus(nodes, holders))));
-    if (node_set_count(holders) < count ||
-        p->id->n_data_groups >= place_data_groups_max(p->id->level))
+    if (node_set_count(holders) < count || p->id->n_data_groups >= PLACE_DATA_GROUPS_MAX)
         return false;
     for (uint32_t node = 0; (node = node_set_next(holders, node));)
         count_move(p, 0, node);
@@ -142,7 +141,7 @@ static void add_groups(struct planner *p, uint32_t slot)
 {
     uint32_t count = tablespace_record_count_groups(p->id, slot);
     uint32_t wanted = balance_doubled(TABLESPACE_GROUPS_MIN, p->sight->groups_wanted[slot],
-                                      place_data_groups_max(p->id->level));
+                                      PLACE_DATA_GROUPS_MAX);
     while (count < wanted && add_group(p, slot))
         count++;
 }
@@ -256,10 +255,10 @@ static int take_slot(struct store_identity *id, struct node_set alive, int *slot
     if (record->last_slot == TABLESPACES_MAX)
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a cluster can have at most %d tablespaces",
                 TABLESPACES_MAX);
-    else if (id->n_data_groups + TABLESPACE_GROUPS_MIN > place_data_groups_max(id->level))
+    else if (id->n_data_groups + TABLESPACE_GROUPS_MIN > PLACE_DATA_GROUPS_MAX)
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                "a tablespace needs %d data groups, but the cluster already has %u of at most %u",
-                TABLESPACE_GROUPS_MIN, id->n_data_groups, place_data_groups_max(id->level));
+                "a tablespace needs %d data groups, but the cluster already has %u of at most %d",
+                TABLESPACE_GROUPS_MIN, id->n_data_groups, PLACE_DATA_GROUPS_MAX);
     else
         *slot = ++record->last_slot;
     return *slot < 0 ? err_hint(err, "First drop another tablespace whose nodes are up.") : 0;

@@ -1,6 +1,6 @@
 /* replica_survey.h: asks live nodes for the state of their replicas (STORE_METHOD_REPLICAS).
  *
- *     request   u32 for each wanted group (REPLICA_INQUIRY_LEVEL), or empty for all data groups
+ *     request   u32 for each wanted group, or empty for all data groups
  *     response  the set of nodes that it considers alive (node_set_put)
  *               for each such group of which it has a log or a quarantined replica:
  *               u32 group | u64 last term | u64 last index | u64 ms since the last contact |
@@ -34,7 +34,7 @@ void replica_survey_serve(struct task *task, struct store *store, struct buf_rea
 int replica_survey_run(struct task *task, struct store *store, struct rpc *rpc,
                        struct replica_survey *survey, struct err *err) MUST_CHECK;
 /* Answers the inquiries, of which the first is about group 1. A node that does not respond within
- * half a second is left out. It requires REPLICA_INQUIRY_LEVEL. */
+ * half a second is left out. */
 void replica_survey_inquire(struct task *task, struct store *store, struct rpc *rpc,
                             struct arena *arena, struct group_inquiry *groups, uint32_t count);
 

@@ -250,8 +250,7 @@ static const struct group_inquiry *inquire(struct task *task, const struct node_
     struct group_inquiry *inquiries = arena_array(arena, struct group_inquiry, count);
     for (uint32_t i = 0; i < count; i++) {
         struct node_set live = node_set_intersect(view->id.roster.holders[i], view->alive);
-        bool is_settled =
-            node_set_is_subset(live, view->in_place) && OPTIMIZATION(survival_from_heartbeats);
+        bool is_settled = node_set_is_subset(live, view->in_place);
         inquiries[i] = (struct group_inquiry){.asked = is_settled ? NODE_SET_EMPTY : live};
     }
 
@@ -264,8 +263,7 @@ struct cluster_survival *survival_of_store(struct task *task, struct store *stor
 {
     struct node_view *view = create_view(task, store);
     struct cluster_survival *out = arena_new(arena, struct cluster_survival);
-    bool can_ask = rpc && store_level(store) >= REPLICA_INQUIRY_LEVEL;
-    survival_compute(&view->id, view->alive, can_ask ? inquire(task, view, rpc, arena) : NULL, out);
+    survival_compute(&view->id, view->alive, rpc ? inquire(task, view, rpc, arena) : NULL, out);
     free(view);
     return out;
 }

@@ -66,7 +66,7 @@ void survival_compute(const struct store_identity *id, struct node_set alive,
                       const struct group_inquiry *inquiries, struct cluster_survival *out);
 /* Returns the answer for this node's record and the nodes that it believes to be up. It may be
  * called on any core. It asks the nodes whose groups may be moving, for at most half a second. If
- * `rpc` is NULL, or before REPLICA_INQUIRY_LEVEL, it asks none, and the levels are those that hold
+ * `rpc` is NULL, it asks none, and the levels are those that hold
  * once all moves have ended. */
 struct cluster_survival *survival_of_store(struct task *task, struct store *store, struct rpc *rpc,
                                            struct arena *arena);

@@ -2,8 +2,7 @@
  * placement controller. The functions may be called on any core of any node.
  *
  * The membership record is not part of a transaction, so every change is idempotent. All functions
- * can fail as controller_send_command does, and with object_not_in_prerequisite_state (55000) until
- * the cluster version is REGION_LEVEL.
+ * can fail as controller_send_command does.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_TABLESPACE_ADMIN_H
 #define CAIRN_STORAGE_PLACEMENT_TABLESPACE_ADMIN_H

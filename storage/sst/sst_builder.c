@@ -120,11 +120,6 @@ static void set_up_columns(struct sst_builder *b)
     }
 }
 
-static uint32_t version_of(const struct sst_builder *b)
-{
-    return b->config.with_pages ? SST_VERSION_PAGED : SST_VERSION_FIRST;
-}
-
 int sst_builder_open(struct task *task, const char *path, const struct sst_builder_config *config,
                      struct sst_builder **out, struct err *err)
 {
@@ -143,7 +138,7 @@ int sst_builder_open(struct task *task, const char *path, const struct sst_build
         (struct sst_info){.uid = config->uid, .generation = config->generation, .min_ts = HLC_MAX};
     arena_init(&b->scratch, mem_budget_for_arena(BUDGET_COMPACTION));
     set_up_columns(b);
-    sst_header_write(version_of(b), config->uid, config->generation,
+    sst_header_write(SST_VERSION_PAGED, config->uid, config->generation,
                      buf_extend(&b->out, SST_HEADER_BYTES));
     *out = b;
     return 0;
@@ -449,10 +444,9 @@ static bool should_page(const struct sst_builder *b, uint16_t i, const struct en
     const struct enc_build *col = &b->cols[i];
     size_t bytes_min = (size_t)OPTIMIZATION(paged_block_bytes);
     size_t width_min = col->blob_count ? BLOB_BYTES_MIN : SST_WIDE_BYTES_MIN;
-    return b->config.with_pages && dir->kind == PHYS_BYTES && dir->enc == ENC_PLAIN &&
-           i < b->config.schema->n_columns && !b->in_key[b->source[i]] &&
-           b->block_bytes >= bytes_min && b->block_bytes <= SST_PAGED_BYTES_MAX &&
-           col->heap.len >= bytes_min / HEAP_SHARE &&
+    return dir->kind == PHYS_BYTES && dir->enc == ENC_PLAIN && i < b->config.schema->n_columns &&
+           !b->in_key[b->source[i]] && b->block_bytes >= bytes_min &&
+           b->block_bytes <= SST_PAGED_BYTES_MAX && col->heap.len >= bytes_min / HEAP_SHARE &&
            col->heap.len > width_min * (col->n - col->null_count);
 }
 
@@ -737,8 +731,7 @@ static bool has_enough_wide_rows(const struct sst_builder *b)
 {
     enum { NARROW_SHARE = 5 };
     size_t narrow = b->block_bytes - b->wide_bytes, bytes = b->config.block_bytes;
-    return b->config.with_pages && narrow * NARROW_SHARE >= bytes &&
-           narrow * NARROW_SHARE <= b->block_bytes &&
+    return narrow * NARROW_SHARE >= bytes && narrow * NARROW_SHARE <= b->block_bytes &&
            b->block_bytes * BATCH_ROWS > BLOCK_STRETCH * bytes * b->first_bits.len;
 }
 
@@ -755,7 +748,7 @@ static bool is_block_full(const struct sst_builder *b)
 static int finish_block_before(struct task *task, struct sst_builder *b, const struct sst_row *row,
                                bool repeat, struct err *err)
 {
-    bool is_chain = repeat ? b->chain_flags != 0 : row->has_many_versions && b->config.with_pages;
+    bool is_chain = repeat ? b->chain_flags != 0 : row->has_many_versions;
     bool ends = is_chain || b->chain_flags || (!repeat && is_block_full(b));
     if (repeat && is_chain)
         ends = is_block_full(b) || b->first_bits.len >= (uint64_t)OPTIMIZATION(version_chain_rows);
@@ -880,7 +873,7 @@ static struct sst_extent write_filter_parts(struct sst_builder *b)
 
 static void write_filter(struct sst_builder *b, struct sst_footer *f)
 {
-    if (b->config.with_pages && sst_bloom_part_count(b->hashes.len / 8) > 1) {
+    if (sst_bloom_part_count(b->hashes.len / 8) > 1) {
         f->filter = write_filter_parts(b);
         return;
     }
@@ -917,7 +910,7 @@ static void write_index(struct sst_builder *b, struct sst_footer *f)
     buf_put(&b->out, b->index.data, b->index.len);
     buf_put(&b->out, b->index_keys.data, b->index_keys.len);
     f->index = seal_block(b, at, SST_BLOCK_INDEX);
-    if (b->config.with_pages && f->index.size >= (uint64_t)OPTIMIZATION(partitioned_index_bytes))
+    if (f->index.size >= (uint64_t)OPTIMIZATION(partitioned_index_bytes))
         sst_index_partition(&b->out, at, place_at(b, 0), &b->index_directory);
     f->index.size = b->out.len - at;
 }
@@ -965,7 +958,7 @@ static int write_end(struct task *task, struct sst_builder *b, struct err *err)
     if (code)
         return code;
     struct sst_footer footer = {
-        .uid = b->config.uid, .version = version_of(b), .generation = b->config.generation};
+        .uid = b->config.uid, .version = SST_VERSION_PAGED, .generation = b->config.generation};
     write_filter(b, &footer);
     write_zones(b, &footer);
     write_index(b, &footer);

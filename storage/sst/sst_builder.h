@@ -27,7 +27,6 @@ struct sst_builder_config {
     uint32_t block_bytes; /* of unencoded values, about */
     bool for_scans;       /* blocks grow up to fourfold where that makes whole batches of rows */
     enum sst_codec codec; /* of text and long values */
-    bool with_pages;      /* The file gets version 2 of the format. */
     bool without_filter;  /* every key may be in it */
     bool without_hash;    /* nobody compares it */
     bool without_sync;    /* no later start reads it */

@@ -41,7 +41,7 @@
  * place:
  *      0 u64 length  8 u64 file offset of the first blob block (the others follow it)
  *     16 u32 blocks  20 u32 crc32c
- * A reference of 20 bytes stands for an inherited value (row_inherit.h; cluster version 13).
+ * A reference of 20 bytes stands for an inherited value (row_inherit.h).
  *
  * Filter block body: u32 lines, u32 0, lines of 64 bytes (sst_bloom.h). In version 2, a filter
  * longer than SST_FILTER_PART_BYTES consists of filter blocks of exactly that size.

@@ -24,10 +24,10 @@ void group_step(struct group *group, struct raft_event *event)
     event->patience_us = group->role == RAFT_LEADER
                              ? store_patience_any_us(group->store)
                              : store_patience_us(group->store, group->leader_node);
-    if (group->role == RAFT_LEADER)
+    if (group->role == RAFT_LEADER) {
         event->read_limit = store_read_limit_now(group->store);
-    if (group->role == RAFT_LEADER && store_level(group->store) >= STORE_LAST_READ_LEVEL)
         event->last_read = hlc_last(&group->store->hlc); /* it has taken in every read's time */
+    }
     group_flow_prepare(group, event);
     raft_step(group->raft, event, &group->turn.effects);
     group->role = group->turn.effects.role;

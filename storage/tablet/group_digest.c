@@ -4,7 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "storage/kv_schema.h"
-#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_vacuum.h"
 

@@ -1,15 +1,14 @@
 /* group_digest.h: asks one replica of a tablet for a checksum of its rows, to fetch the tablet from
  * another replica, or to do its part of VACUUM and ANALYZE.
  *
- * All are requests with the method STORE_METHOD_DIGEST. They change no replicated state. A node of
- * an earlier release answers them with feature_not_supported (0A000).
+ * All are requests with the method STORE_METHOD_DIGEST. They change no replicated state.
  *
  *     request := u8 version = 1, u8 kind, u32 group, u64 storage, u16 shard, then by kind
  *       1 applied   nothing                               answer: u64 applied Raft index
  *       2 rows      u64 index, u64 ts, after (sized)      answer: u64 rows, u64 checksum,
  *                                                                 u8 is last, last key (sized)
  *       3 refetch   u32 source node                       answer: nothing
- *       4 maintain  u64 index, u64 ts, u8 work            answer: nothing (from level 13 on)
+ *       4 maintain  u64 index, u64 ts, u8 work            answer: nothing
  *
  * From level 15 on, a request for the rows of a part of the shard ends with its first key and its
  * end (sized each). An empty end is unbounded.

@@ -42,12 +42,9 @@ void group_flow_prepare(struct group *group, struct raft_event *event)
 {
     if (event->now_us >= group->flow.measure_at_us) {
         group->flow.measure_at_us = event->now_us + MEASURE_US;
-        group->flow.is_paced =
-            OPTIMIZATION(paced_replication) && store_level(group->store) >= RAFT_FLOW_LEVEL;
         measure_round_trip(group);
     }
     event->round_trip_us = group->flow.round_trip_us;
-    event->is_paced = group->flow.is_paced;
     if (event->kind != RAFT_EV_MESSAGE || event->message->from_node > STORE_NODES_MAX)
         return;
     struct store_out *link = &group->sc->out[event->message->from_node];

@@ -39,8 +39,10 @@ static enum group_propose_result check_room(struct group *group, size_t size_byt
         (group_flow_is_congested(group) ||
          group->proposals.bytes > mem_budget_share(BUDGET_RAFT) / 4))
         return GROUP_PROPOSE_OVERLOADED;
+    /* The writers of a data group have waited already (store_stall.h), and a commit that has begun
+ * cannot wait for long. */
     if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm) &&
-        !store_stall_covers(store, group->id))
+        group->id == PLACE_SYSTEM_GROUP)
         return GROUP_PROPOSE_OVERLOADED;
     return frees ? GROUP_PROPOSE_ACCEPTED : check_log(group, size_bytes);
 }

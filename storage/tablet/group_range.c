@@ -9,9 +9,9 @@
 
 #include "base/cluster_version.h"
 #include "base/runtime/fan_out.h"
-#include "storage/lsm/lsm_adopt.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_trim.h"
+#include "storage/lsm/transfer/lsm_adopt.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/tablet/range_files.h"

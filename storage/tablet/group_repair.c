@@ -18,8 +18,8 @@
  */
 #include <stdlib.h>
 
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_trim.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/tablet_stream.h"
 
@@ -215,8 +215,7 @@ static bool repair_tablet(struct task *task, struct group *group, struct group_t
         if (group->stopped || group->snapshot.is_installing)
             break;
         struct err err;
-        if (!store_node_alive(store, node) ||
-            rpc_version_of(store->rpc, node).level < STORE_COPY_LEVEL)
+        if (!store_node_alive(store, node))
             continue;
         err_clear(&err);
         int rc = repair_from(task, group, tablet->lsm, node, &err);

@@ -32,7 +32,6 @@ struct group_shared_lease {
 
 /* group_flow.c: back pressure. */
 struct group_flow {
-    bool is_paced;
     uint64_t round_trip_us, measure_at_us;
     raft_index acked;       /* The highest entry that this replica has acknowledged. */
     raft_index timed_index; /* An entry that has been pending since timed_since_us. */

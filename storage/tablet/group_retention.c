@@ -22,12 +22,6 @@ enum scope {
     SCOPE_SUCCESSOR, /* Also those that only another replica's longer log could still serve. */
 };
 
-static bool do_followers_retain(const struct store *store)
-{
-    return OPTIMIZATION(follower_log_retention) && store_level(store) >= KV_LEVEL_LIVE_DATA &&
-           !store_is_alone(store);
-}
-
 /* Returns whether another node answers heartbeats on time. */
 static bool is_responding(const struct store *store, uint32_t node)
 {
@@ -254,8 +248,8 @@ static uint64_t find_spare_bytes(struct task *task, struct store *store)
 /* A follower only takes a precaution, so it never fills a small disk or delays a key rotation. */
 static bool may_follower_retain(struct task *task, struct store *store, const struct wal_stats *wal)
 {
-    return do_followers_retain(store) && wal_is_renewed(store->wal) && has_memory(wal) &&
-           wal->segments <= segments_max() &&
+    return !store_is_alone(store) && wal_is_renewed(store->wal) && has_memory(wal) &&
+           wal->segments <= segments_max() && !OPTIMIZATION(retained_log_lost) &&
            find_spare_bytes(task, store) >= FREE_SPACE_RATIO * wal->log_bytes;
 }
 
@@ -330,8 +324,9 @@ void group_retention_recover(struct task *task, struct group *group)
 {
     struct wal *wal = group->store->wal;
     struct wal_group_info log;
-    if (!do_followers_retain(group->store) || !wal_group_info(wal, group->id, &log) ||
-        log.quarantine != RAFT_HEALTHY || log.last < group->checkpoint.index)
+    if (store_is_alone(group->store) || OPTIMIZATION(retained_log_lost) ||
+        !wal_group_info(wal, group->id, &log) || log.quarantine != RAFT_HEALTHY ||
+        log.last < group->checkpoint.index)
         return;
     raft_index first = log.truncated_term ? log.truncated_index : log.first;
     raft_term first_term = read_term(task, wal, &log, first);

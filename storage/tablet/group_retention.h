@@ -10,7 +10,7 @@
  *
  * No safety property depends on this module. A wrong decision costs disk space or a snapshot.
  *
- *     request  0 u8 version = 1 | 1 u32 group      (STORE_METHOD_FLOOR, from cluster version 13 on)
+ *     request  0 u8 version = 1 | 1 u32 group      (STORE_METHOD_FLOOR)
  *     answer   0 u64 the index up to which no replica needs the log, or 0 from a follower
  */
 #ifndef CAIRN_STORAGE_TABLET_GROUP_RETENTION_H

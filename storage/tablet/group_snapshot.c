@@ -8,14 +8,12 @@
  * (group_space.c).
  *
  *     offer     u8 version = 1 | u32 group | u32 tablets | sized raft SNAPSHOT message (raft_msg.h)
- *               u64 bytes of all files (older programs neither send nor read it)
+ *               u64 bytes of all files
  *     elements  tablet_stream.h
  *
- * Below cluster version 11, the offer opens the stream, and a broken transfer starts from zero.
- * From that version on, it resumes (snapshot_inbox.h), and the elements follow this exchange:
+  * A broken transfer resumes (snapshot_inbox.h), so the elements follow this exchange:
  *
- *     opening   u8 version = 2 | u32 group | u64 term
- *               from cluster version 15 on: u8, which is 1 if the transfer may wait for its turn
+  *     opening   u8 version = 2 | u32 group | u64 term | u8 the transfer may wait for its turn
  *     receiver  u8 3 if the transfer has to wait, which ends the stream; or
  *               u8 0; payload: the raft message of an earlier leader's running transfer, if any
  *     sender    u8 0; payload: its own raft message for that transfer, which ends the stream; or
@@ -27,8 +25,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "raft/raft_quorum.h"
-#include "storage/kv_cluster_version.h"
-#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retention.h"
 #include "storage/tablet/place.h"
@@ -217,7 +214,7 @@ static int send_offer(struct task *task, struct sending *s, struct err *err)
     buf_put_sized(&msg, raft.data, raft.len);
     buf_put_le64(&msg, count_bytes(s));
     if (!rc)
-        rc = s->stream ? offer_files(task, s, &msg, err) : open_stream(task, s, &msg, err);
+        rc = offer_files(task, s, &msg, err);
     buf_done(&msg);
     buf_done(&raft);
     return rc;
@@ -291,8 +288,7 @@ static int open_resumable(struct task *task, struct sending *s, bool *is_adopted
     buf_put_u8(&msg, RESUMABLE_VERSION);
     buf_put_le32(&msg, s->group->id);
     buf_put_le64(&msg, s->term);
-    if (store_level(s->group->store) >= SNAPSHOT_TURN_LEVEL)
-        buf_put_u8(&msg, may_wait(s));
+    buf_put_u8(&msg, may_wait(s));
     int rc = open_stream(task, s, &msg, err);
     buf_done(&msg);
     if (!rc)
@@ -347,8 +343,7 @@ static int send_all(struct task *task, struct sending *s, struct err *err)
     /* Raft asks again and again while the follower is away: no checkpoint for each of that. */
     if (!store_node_alive(store, s->request.to_node))
         return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "node %u is down", s->request.to_node);
-    bool is_resumable = store_level(store) >= KV_LEVEL_SCALE_OUT;
-    int rc = is_resumable ? open_resumable(task, s, &is_adopted, err) : 0;
+    int rc = open_resumable(task, s, &is_adopted, err);
     if (!rc && !is_adopted)
         rc = send_checkpoint(task, s, err);
     if (!rc)
@@ -496,7 +491,7 @@ struct receiving {
     struct store_route_entry *route;
     struct raft_message message;
     struct tablets_in in;
-    uint64_t bytes;      /* As announced; 0 if the sender does not say. */
+    uint64_t bytes;      /* As announced. */
     uint32_t turn_group; /* The group whose turn this transfer has begun, or 0. */
     /* of the installation */
     bool taken; /* the files are the tablets' now, or recovery decides */
@@ -513,7 +508,7 @@ static int read_offer(const struct store *store, struct receiving *r, const stru
     uint32_t n_tablets = buf_take_le32(&msg);
     size_t raft_len;
     const uint8_t *raft = buf_take_sized(&msg, &raft_len);
-    r->bytes = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
+    r->bytes = buf_take_le64(&msg);
     if (msg.bad || version != SNAPSHOT_VERSION || n_tablets > 1u << 20)
         return refuse(err);
     r->route = store_find(store, id);
@@ -580,13 +575,14 @@ static int negotiate(struct task *task, struct receiving *r, const struct rpc_in
                      struct rpc_stream *stream, struct err *err)
 {
     struct store *store = r->in.store;
-    struct buf_reader msg = buf_reader_of(in->msg + 1, in->msg_len - 1);
+    struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
+    uint8_t version = buf_take_u8(&msg);
     uint32_t id = buf_take_le32(&msg);
     raft_term term = buf_take_le64(&msg);
-    bool is_patient = buf_reader_left(&msg) && buf_take_u8(&msg);
+    bool is_patient = buf_take_u8(&msg);
     struct buf running = {0};
     struct rpc_in got;
-    if (msg.bad)
+    if (msg.bad || version != RESUMABLE_VERSION)
         return refuse(err);
     if (!store_find(store, id))
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
@@ -610,8 +606,7 @@ static int follow_adoption(struct receiving *r, struct err *err)
 {
     struct buf adoption = {0};
     struct raft_message message = {0};
-    if (r->in.claim)
-        snapshot_claim_get_adoption(r->in.claim, &adoption);
+    snapshot_claim_get_adoption(r->in.claim, &adoption);
     int rc = adoption.len ? decode_message(adoption.data, adoption.len, &message, err) : 0;
     if (!rc && adoption.len) {
         raft_message_clear(&r->message);
@@ -785,10 +780,7 @@ int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
     if (!store)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
     tablets_in_init(&r.in, store);
-    bool is_resumable = in->msg_len && in->msg[0] == RESUMABLE_VERSION;
-    int rc = is_resumable ? negotiate(task, &r, in, stream, err) : read_offer(store, &r, in, err);
-    if (!rc && !is_resumable)
-        rc = make_room(task, store, &r, err);
+    int rc = negotiate(task, &r, in, stream, err);
     if (!rc && r.route)
         rc = receive_and_install(task, &r, stream, err);
     if (rc == ERR_DISK_FULL)

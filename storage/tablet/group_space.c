@@ -14,8 +14,6 @@
  *
  *     request  u8 version = 1 | u32 group | u64 index that the leader must have applied
  *     answer   for each tablet, ascending: u64 storage | u16 shard
- *
- * An older release refuses the request, and the replica then waits for free space.
  */
 #include "storage/tablet/group_int.h"
 

@@ -16,8 +16,8 @@
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
-#include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_trim.h"
+#include "storage/lsm/transfer/lsm_ingest.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retired.h"

@@ -127,12 +127,6 @@ struct node_set node_set_from_mask(uint64_t mask)
     return (struct node_set){{mask}};
 }
 
-uint64_t node_set_to_mask(struct node_set set)
-{
-    assert(!node_set_next(set, NODE_MASK_MAX));
-    return set.words[0];
-}
-
 void node_set_put(struct buf *out, struct node_set set)
 {
     buf_put_varint(out, node_set_count(set));

@@ -70,7 +70,6 @@ uint32_t node_set_next_round(struct node_set set, uint32_t after);
 /* Converts from and to a mask in which bit 0 stands for node 1. A set can be converted only if it
  * has no node above NODE_MASK_MAX. */
 struct node_set node_set_from_mask(uint64_t mask);
-uint64_t node_set_to_mask(struct node_set set);
 /* Encodes any set as varints: the number of nodes, and then their IDs in ascending order. Any other
  * input marks the reader as bad. */
 void node_set_put(struct buf *out, struct node_set set);

@@ -11,11 +11,6 @@
 static_assert(PLACE_SYSTEM_GROUP + PLACE_DATA_GROUPS_MAX < 1 << 14,
               "txn_segment_storage has 14 bits for the ID of a group");
 
-uint32_t place_data_groups_max(uint32_t level)
-{
-    return level >= MANY_GROUPS_LEVEL ? PLACE_DATA_GROUPS_MAX : PLACE_DATA_GROUPS_OLD_MAX;
-}
-
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups)
 {
     assert(n_nodes >= 1);

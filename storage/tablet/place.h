@@ -25,14 +25,11 @@ enum {
     PLACE_DATA_GROUPS_DEFAULT = 3,
     /* Doubling ends at 3,072 groups, and the rest is room for other tablespaces. */
     PLACE_DATA_GROUPS_MAX = 3328,
-    PLACE_DATA_GROUPS_OLD_MAX = 1024, /* The limit before MANY_GROUPS_LEVEL. */
     PLACE_REPLICAS = 3,
     PLACE_REPLICAS_MAX = 5,
     PLACE_SYSTEM_STORAGES = 16384, /* PostgreSQL's FirstNormalObjectId */
 };
 
-/* Returns how many data groups a cluster of this version can have. */
-uint32_t place_data_groups_max(uint32_t level);
 /* Fills groups[1 + n_data_groups]; nodes are 1..n_nodes. */
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups);
 struct node_set place_nodes_of(const struct store_group_config *group);

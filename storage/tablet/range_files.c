@@ -2,9 +2,9 @@
 #include "storage/tablet/range_files.h"
 
 #include "base/encoding/key.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_pending.h"
 #include "storage/lsm/lsm_span_rows.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_int.h"
 

@@ -78,7 +78,6 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
                                   .compactions_max = store_lsm_compactions_max(store),
                                   .core_count = store->runtime->core_count,
                                   .open_files_max = store_lsm_open_files_max(store),
-                                  .level = &store->level,
                                   .on_fatal = fail_from_below,
                                   .fatal_arg = store};
     return lsm_node_open(task, store->dir->path, &lsm, &store->lsm, err);

@@ -47,21 +47,21 @@ enum { STORE_REPLICAS_MAX = 16 };
 
 /* RPC methods of storage (1..127; base/rpc/rpc.h). */
 enum {
-    STORE_METHOD_RAFT = 1,         /* one-way, consensus class */
-    STORE_METHOD_LIVENESS = 2,     /* one-way, liveness class */
-    STORE_METHOD_SNAPSHOT = 3,     /* stream, bulk class */
-    STORE_METHOD_PLACEMENT = 4,    /* placement/ */
-    STORE_METHOD_COPY = 5,         /* stream, bulk class; STORE_COPY_LEVEL */
-    STORE_METHOD_ORDER = 6,        /* placement/; STORE_ROSTER_LEVEL */
-    STORE_METHOD_SURVEY = 7,       /* placement/; STORE_SPREAD_LEVEL */
-    STORE_METHOD_TABLETS = 8,      /* group_space.c; older programs refuse it, which is harmless */
-    STORE_METHOD_DIGEST = 9,       /* group_digest.h; older programs refuse it, which is harmless */
-    STORE_METHOD_REPLICAS = 11,    /* placement/replica_survey.h; RECOVERY_LEVEL */
-    STORE_METHOD_FLOOR = 12,       /* group_retention.h; KV_LEVEL_LIVE_DATA */
-    STORE_METHOD_RANGE_FILES = 13, /* range_files.h; KV_RANGE_LEVEL */
-    STORE_METHOD_CHECKPOINT = 14,  /* group_range_spread.c; KV_RANGE_LEVEL */
+    STORE_METHOD_RAFT = 1,           /* one-way, consensus class */
+    STORE_METHOD_LIVENESS = 2,       /* one-way, liveness class */
+    STORE_METHOD_SNAPSHOT = 3,       /* stream, bulk class */
+    STORE_METHOD_PLACEMENT = 4,      /* placement/ */
+    STORE_METHOD_COPY = 5,           /* stream, bulk class */
+    STORE_METHOD_ORDER = 6,          /* placement/ */
+    STORE_METHOD_SURVEY = 7,         /* placement/ */
+    STORE_METHOD_TABLETS = 8,        /* group_space.c */
+    STORE_METHOD_DIGEST = 9,         /* group_digest.h */
+    STORE_METHOD_REPLICAS = 11,      /* placement/replica_survey.h */
+    STORE_METHOD_FLOOR = 12,         /* group_retention.h */
+    STORE_METHOD_RANGE_FILES = 13,   /* range_files.h */
+    STORE_METHOD_CHECKPOINT = 14,    /* group_range_spread.c */
     STORE_METHOD_RANGE_PREPARE = 15, /* group_range_prepare.h; MOVE_RESERVE_LEVEL */
-    STORE_METHOD_ABOVE = 16,       /* the first of storage/txn */
+    STORE_METHOD_ABOVE = 16,         /* the first of storage/txn */
 };
 
 /* Where a group's replicas were when it began. A replica's raft id is its node's id. */
@@ -190,9 +190,6 @@ void store_give_lead(struct task *task, struct store *store, uint32_t group_id, 
 uint32_t store_roster_version(const struct store *store);
 /* The cluster's (kv_cluster_version.h): no program below it is in, or ever will be again. */
 uint32_t store_level(const struct store *store);
-/* Returns true if store_level is now at least the version at which the group was added. A new
- * group can get requests before that. */
-bool store_level_covers(const struct store *store, uint32_t group_id);
 /* Raises it to this program's, durably, if this node is the only one. */
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 /* All that are not gone; those of them that may serve; those of these that make majorities. */
@@ -208,8 +205,8 @@ bool store_leads_roster(const struct store *store);
 
 /* What the layers above the store tell the other nodes about this one. */
 enum node_condition {
-    NODE_RUNS_WORKERS,  /* Stopping it would cancel scheduled work, so a drain waits. */
-    NODE_SERVES_ALL, /* Nothing speaks against sending clients to it (NODE_CONDITION_LEVEL). */
+    NODE_RUNS_WORKERS, /* Stopping it would cancel scheduled work, so a drain waits. */
+    NODE_SERVES_ALL,   /* Nothing speaks against sending clients to it. */
     NODE_CONDITION_COUNT
 };
 void store_set_condition(struct store *store, enum node_condition condition, bool holds);

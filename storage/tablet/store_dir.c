@@ -1,6 +1,7 @@
 /* store_dir.c: see store_dir.h. */
 #include "storage/tablet/store_dir.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,24 +13,18 @@
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};
 enum { IDENTITY_HEAD = 16, FORMAT_AT = 8, CRC_AT = 12, ROSTER_AT = 49, RESERVE_BYTES = 64 << 10 };
 enum { FLAG_COMPLETE = 1, FLAG_TABLESPACES = 2 };
+/* The cluster versions that have changed the layout. Stores and logs keep records of each. */
+enum { LAYOUT_VERSIONED = 6, LAYOUT_ADDED_GROUPS = 7, LAYOUT_ZONES = 10, LAYOUT_GENERATIONS = 11 };
 
 void store_text_put(struct buf *out, const char *text)
 {
     buf_put_sized(out, text, strlen(text));
 }
 
-static void put_set(struct buf *out, const struct store_identity *id, struct node_set set)
-{
-    if (id->level >= STORE_REUSE_LEVEL)
-        node_set_put(out, set);
-    else
-        buf_put_le64(out, node_set_to_mask(set));
-}
-
 static struct node_set take_set(struct buf_reader *in, const struct store_identity *id)
 {
-    return id->level >= STORE_REUSE_LEVEL ? node_set_take(in)
-                                          : node_set_from_mask(buf_take_le64(in));
+    return id->level >= LAYOUT_GENERATIONS ? node_set_take(in)
+                                           : node_set_from_mask(buf_take_le64(in));
 }
 
 static void put_generation(struct buf *out, const struct store_node *node)
@@ -58,28 +53,25 @@ static void take_generation(struct buf_reader *in, struct store_node *node)
 static void put_roster(struct buf *out, const struct store_identity *id)
 {
     buf_put_le32(out, id->roster.n_founders);
-    put_set(out, id, id->roster.aside);
-    put_set(out, id, id->roster.spare);
-    put_set(out, id, id->roster.leaving);
-    put_set(out, id, id->roster.gone);
+    node_set_put(out, id->roster.aside);
+    node_set_put(out, id->roster.spare);
+    node_set_put(out, id->roster.leaving);
+    node_set_put(out, id->roster.gone);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        put_set(out, id, id->roster.holders[i]);
-    if (id->level < STORE_SPREAD_LEVEL)
-        return;
+        node_set_put(out, id->roster.holders[i]);
     buf_put_le32(out, id->roster.n_added);
     buf_put_le32(out, id->roster.n_closed);
     for (uint32_t i = 0; i < id->roster.n_added; i++)
-        put_set(out, id, id->roster.born[i]);
-    if (id->level >= STORE_ZONE_LEVEL)
-        buf_put_u8(out, id->roster.replication_factor);
+        node_set_put(out, id->roster.born[i]);
+    buf_put_u8(out, id->roster.replication_factor);
 }
 
 void store_identity_encode(const struct store_identity *identity, struct buf *out)
 {
     size_t at = out->len;
+    assert(identity->level >= CLUSTER_VERSION_OLDEST);
     buf_put(out, magic, sizeof magic);
-    uint32_t format = identity->level ? 3 : identity->roster.version ? 2 : 1;
-    buf_put_le32(out, format);
+    buf_put_le32(out, STORE_IDENTITY_VERSION);
     buf_put_le32(out, 0);
     buf_put(out, identity->cluster_id, 16);
     buf_put_le32(out, identity->node_id);
@@ -89,10 +81,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
     bool has_tablespaces = tablespace_record_is_needed(identity);
     buf_put_u8(out,
                (identity->complete ? FLAG_COMPLETE : 0) | (has_tablespaces ? FLAG_TABLESPACES : 0));
-    if (format > 1)
-        buf_put_le32(out, identity->roster.version);
-    if (format > 2)
-        buf_put_le32(out, identity->level);
+    buf_put_le32(out, identity->roster.version);
+    buf_put_le32(out, identity->level);
     if (identity->roster.version)
         put_roster(out, identity);
     for (uint32_t i = 0; i < identity->n_nodes; i++) {
@@ -104,10 +94,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
             continue;
         buf_put_le64(out, identity->nodes[i].nonce);
         buf_put_le32(out, identity->nodes[i].drained_epoch);
-        if (identity->level >= STORE_ZONE_LEVEL)
-            store_text_put(out, identity->nodes[i].zone);
-        if (identity->level >= STORE_REUSE_LEVEL)
-            put_generation(out, &identity->nodes[i]);
+        store_text_put(out, identity->nodes[i].zone);
+        put_generation(out, &identity->nodes[i]);
     }
     if (has_tablespaces)
         tablespace_record_put(out, identity);
@@ -140,7 +128,7 @@ static bool take_added(struct buf_reader *in, struct store_identity *id)
         r->born[i] = take_set(in, id);
         uint32_t count = node_set_count(r->born[i]);
         /* A tablespace can be created on a single node. */
-        if ((count != PLACE_REPLICAS && !(count == 1 && id->level >= REGION_LEVEL)) ||
+        if ((count != PLACE_REPLICAS && count != 1) ||
             !node_set_is_subset(r->born[i], node_set_upto(id->n_nodes)))
             return false;
     }
@@ -156,7 +144,7 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
     r->leaving = take_set(in, id);
     r->gone = take_set(in, id);
     struct node_set named = node_set_union(node_set_union(r->aside, r->spare), r->leaving);
-    bool has_zones = id->level >= STORE_ZONE_LEVEL;
+    bool has_zones = id->level >= LAYOUT_ZONES;
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         r->holders[i] = take_set(in, id);
         named = node_set_union(named, r->holders[i]);
@@ -164,7 +152,7 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
             node_set_count(r->holders[i]) > (has_zones ? PLACE_REPLICAS_MAX : PLACE_REPLICAS))
             return false;
     }
-    if (id->level >= STORE_SPREAD_LEVEL && !take_added(in, id))
+    if (id->level >= LAYOUT_ADDED_GROUPS && !take_added(in, id))
         return false;
     r->replication_factor = has_zones ? buf_take_u8(in) : 0;
     if (r->replication_factor && r->replication_factor != PLACE_REPLICAS_MAX)
@@ -189,9 +177,9 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
     id->complete = flags & FLAG_COMPLETE;
     bool has_roster = format > 1 && (id->roster.version = buf_take_le32(in)) != 0;
     id->level = format > 2 ? buf_take_le32(in) : 0;
-    if (format > 2 ? id->level <= STORE_LEVEL_UNWRITTEN : format == 2 && !has_roster)
+    if (format > 2 ? id->level < LAYOUT_VERSIONED : format == 2 && !has_roster)
         return false;
-    uint32_t nodes_max = id->level >= STORE_REUSE_LEVEL ? STORE_NODES_MAX : NODE_MASK_MAX;
+    uint32_t nodes_max = id->level >= LAYOUT_GENERATIONS ? STORE_NODES_MAX : NODE_MASK_MAX;
     if (id->n_nodes < 1 || id->n_nodes > nodes_max || id->node_id < 1 ||
         id->node_id > id->n_nodes || flags > (FLAG_COMPLETE | FLAG_TABLESPACES) ||
         id->n_data_groups > PLACE_DATA_GROUPS_MAX || (has_roster && !take_roster(in, id)))
@@ -203,16 +191,16 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
         store_text_take(in, id->nodes[i].http, STORE_ADDRESS_MAX);
         id->nodes[i].nonce = has_roster ? buf_take_le64(in) : 0;
         id->nodes[i].drained_epoch = has_roster ? buf_take_le32(in) : 0;
-        if (has_roster && id->level >= STORE_ZONE_LEVEL)
+        if (has_roster && id->level >= LAYOUT_ZONES)
             store_text_take(in, id->nodes[i].zone, STORE_ZONE_MAX);
-        if (has_roster && id->level >= STORE_REUSE_LEVEL)
+        if (has_roster && id->level >= LAYOUT_GENERATIONS)
             take_generation(in, &id->nodes[i]);
         if (id->nodes[i].id != i + 1)
             return false;
     }
     if ((flags & FLAG_TABLESPACES) && !tablespace_record_take(in, id))
         return false;
-    if (has_roster && id->level >= RECOVERY_LEVEL &&
+    if (has_roster && id->level >= LAYOUT_GENERATIONS &&
         !recovery_record_take(in, &id->roster.recovery, 1 + id->n_data_groups))
         return false;
     return !in->bad && buf_reader_left(in) == 0;
@@ -472,7 +460,7 @@ static void raise_epoch(struct store_identity *identity, void *arg)
 int store_dir_boot(struct task *task, struct store_dir *dir, struct err *err)
 {
     const struct store_identity *id = &dir->identity;
-    if (id->level >= STORE_REUSE_LEVEL && (id->boot_epoch + 1) % store_epoch_base(1) == 0) {
+    if ((id->boot_epoch + 1) % store_epoch_base(1) == 0) {
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a store cannot be started more than %u times",
                 store_epoch_base(1) - 1);
         return err_hint(err, "Start with an empty directory to join as a new node.");

@@ -12,21 +12,23 @@
  *      0  8 bytes "CAIRNSTO"     8  u32 format version         12  u32 crc32c of everything from 16
  *     16  u8[16] cluster id     32  u32 node id               36  u32 boot epoch
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
- *     49  from format 2 on: u32 version of the roster; format 3: u32 level of the cluster
- *         with a roster: u32 founders, u64 aside, spare, leaving, gone, per group u64 holders;
- *                   from level 7 on: u32 groups added, u32 closed, per added group u64 born;
- *                   from level 10 on: u8 replication factor
+  *     49  u32 version of the roster, u32 level of the cluster
+ *         with a roster: u32 founders, the sets (node_set_put) aside, spare, leaving and gone, per
+ *                   group the set of holders, u32 groups added, u32 closed, per added group the
+ *                   set born, u8 replication factor
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
- *                   with a roster: u64 nonce, u32 drained epoch; from level 10 on: sized zone;
- *                   from level 11 on: varint generation, first group, joined and removed version
- *         From level 11 on, each set of nodes is written by node_set_put instead of as a u64.
- *         If a group has been recovered, the section in recovery_record.h follows.
- *         From level 14 on, if there are regions or tablespaces, bit 1 of `complete` is set, and
- *         the section in tablespace_record.h precedes that one.
+ *                   with a roster: u64 nonce, u32 drained epoch, sized zone, varint generation,
+ *                   first group, joined and removed version
+ *         If there are regions or tablespaces, bit 1 of `complete` is set, and the section in
+ *         tablespace_record.h follows. If a group has been recovered, the section in
+ *         recovery_record.h comes last.
+ *
+ * The decoder also reads the layouts of earlier releases. Format 1 ends its head at offset 49, and
+ * format 2 lacks the level. Added groups came with version 7, and zones and the replication factor
+ * with 10. Version 11 added the generations and replaced a u64 by node_set_put for each set.
  *
  * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
- * cluster was formed with, version 0, none is written. The file has the lowest format that can say
- * what it holds, so that older programs open it until the level is raised (kv_cluster_version.h).
+ * cluster was formed with, version 0, none is written.
  * Rosters travel and are logged in the same bytes; node id and boot epoch mean nothing there.
  *
  * The boot epoch counts the starts of this store. It is raised durably before the store says a word
@@ -62,10 +64,10 @@ struct task;
 
 enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 3 };
 enum { STORE_ZONE_MAX = 64 };
-/* From STORE_REUSE_LEVEL on, the boot epochs of a node have its generation above their low
+/* The boot epochs of a node have its generation above their low
  * STORE_BOOT_BITS bits (membership.md, M12). */
 enum { STORE_BOOT_BITS = 20, STORE_GENERATION_MAX = 4095 };
-/* From STORE_SPARSE_LEVEL on, the nodes that hold replicas all vote only while there are at most
+/* The nodes that hold replicas all vote only while there are at most
  * this many of them. */
 enum { STORE_VOTERS_MAX = 9 };
 
@@ -80,7 +82,7 @@ struct store_node {
     char region[REGION_NAME_SIZE]; /* Empty if the node has none (place_policy.h). */
     uint32_t generation;       /* How many nodes have had this number before. */
     uint32_t first_group;      /* Groups with a lower ID were born under a former holder. */
-    /* The versions of the record that added and removed the node, or 0 before STORE_REUSE_LEVEL. */
+    /* The versions of the record that added and removed the node, or 0 if they are not recorded. */
     uint32_t joined_version, removed_version;
 };
 
@@ -107,16 +109,11 @@ struct store_identity {
     uint32_t boot_epoch;
     uint32_t n_data_groups;
     uint32_t n_nodes;
-    uint32_t level; /* of the cluster, above STORE_LEVEL_UNWRITTEN; else 0 */
+    uint32_t level; /* of the cluster; 0 if the record has none */
     bool complete; /* every node of the cluster was seen to hold it: the groups may start */
     struct store_node nodes[STORE_NODES_MAX]; /* ids 1..n_nodes in order */
     struct store_roster roster;
 };
-
-static inline uint32_t store_identity_level(const struct store_identity *id)
-{
-    return id->level ? id->level : STORE_LEVEL_UNWRITTEN;
-}
 
 static inline uint32_t store_identity_generation(const struct store_identity *id)
 {
@@ -142,8 +139,7 @@ static inline struct node_set store_identity_serving(const struct store_identity
 static inline struct node_set store_identity_counted(const struct store_identity *id)
 {
     /* In a large new cluster, only the first nodes of the system group vote. */
-    if (!id->roster.version && id->level >= STORE_SPARSE_LEVEL && id->n_nodes > STORE_VOTERS_MAX &&
-        !id->roster.n_founders)
+    if (!id->roster.version && id->n_nodes > STORE_VOTERS_MAX && !id->roster.n_founders)
         return node_set_upto(PLACE_REPLICAS);
     return node_set_minus(store_identity_serving(id), id->roster.spare);
 }

@@ -3,10 +3,10 @@
  *     u8 version = 2 | u8 kind (1 ping, 2 pong) | u8 disk full | u32 boot epoch
  *     u64 sent (the sender's boot clock, us; a pong repeats the ping's) | u64 wall clock sent
  *     u64 wall clock of the writer | u64 hlc
- *     u32 version of its roster | u8 in place | u8 flags  (older programs neither say nor read it)
- *     u32 patience asked for, ms | u32 revocations of support for the receiver  (likewise)
+ *     u32 version of its roster | u8 in place | u8 flags
+ *     u32 patience asked for, ms | u32 revocations of support for the receiver
  *     the sender's suspects, by node_set_put, if it has any or more follows (store_sparse.h)
- *     u8 write pressure, if it has any, from cluster version 13 on (store_stall.h)
+ *     u8 write pressure, if it has any (store_stall.h)
  *     payload: the roster, for who has not said that he has it
  *
  * Each node pings each other every 50 ms on the liveness connection, from core 0. An answer means
@@ -54,7 +54,6 @@ struct heartbeat {
     struct store_report report;
     uint32_t patience_ms;
     uint32_t revocations;
-    bool has_revocations;
     struct node_set suspects;
     uint8_t pressure;
 };
@@ -94,20 +93,15 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
     hb->sent_wall_us = buf_take_le64(&msg);
     hb->wall_us = buf_take_le64(&msg);
     hb->hlc = buf_take_le64(&msg);
-    if (buf_reader_left(&msg)) {
-        hb->report.roster_version = buf_take_le32(&msg);
-        hb->report.in_place = buf_take_u8(&msg);
-        uint8_t flags = buf_take_u8(&msg);
-        hb->report.leads = flags & REPORT_LEADS;
-        hb->report.has_outdated_pins = flags & REPORT_OUTDATED_PINS;
-        hb->report.runs_workers = flags & REPORT_WORKERS;
-        hb->report.serves_all = flags & REPORT_SERVES_ALL;
-    }
-    hb->has_revocations = buf_reader_left(&msg) != 0;
-    if (hb->has_revocations) {
-        hb->patience_ms = buf_take_le32(&msg);
-        hb->revocations = buf_take_le32(&msg);
-    }
+    hb->report.roster_version = buf_take_le32(&msg);
+    hb->report.in_place = buf_take_u8(&msg);
+    uint8_t flags = buf_take_u8(&msg);
+    hb->report.leads = flags & REPORT_LEADS;
+    hb->report.has_outdated_pins = flags & REPORT_OUTDATED_PINS;
+    hb->report.runs_workers = flags & REPORT_WORKERS;
+    hb->report.serves_all = flags & REPORT_SERVES_ALL;
+    hb->patience_ms = buf_take_le32(&msg);
+    hb->revocations = buf_take_le32(&msg);
     if (buf_reader_left(&msg))
         hb->suspects = node_set_take(&msg);
     if (buf_reader_left(&msg))
@@ -122,9 +116,8 @@ static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
     if (kind == PING || !store_is_sparse(store) ||
         store->live.report.roster_version != store_roster_version(store))
         store->live.report = store_report_of(store, store->node);
-    uint8_t pressure = atomic_load(&store->peers[store->node].pressure);
     return (struct heartbeat){.kind = kind,
-                              .pressure = store_level(store) >= STORE_STALL_LEVEL ? pressure : 0,
+                              .pressure = atomic_load(&store->peers[store->node].pressure),
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),
@@ -321,11 +314,9 @@ void store_live_recount(struct store *store)
     }
 }
 
-/* An older program does not count its revocations, so any of its pongs may follow one. */
 static void note_revocations(struct store_peer *peer, const struct heartbeat *hb, uint64_t now_us)
 {
-    if (!hb->has_revocations || hb->revocations != peer->seen_revocations ||
-        hb->boot_epoch != peer->seen_boot_epoch)
+    if (hb->revocations != peer->seen_revocations || hb->boot_epoch != peer->seen_boot_epoch)
         peer->unrevoked_since_us = now_us;
     peer->seen_revocations = hb->revocations;
     peer->seen_boot_epoch = hb->boot_epoch;
@@ -516,15 +507,13 @@ struct store_report store_report_of(const struct store *store, uint32_t node)
     /* The routes must be at least as new as the reported version (membership.md, M3). */
     uint32_t version = store_roster_version(store);
     struct route_summary summary = route_summary_get(store);
-    bool serves_all = atomic_load(&store->conditions[NODE_SERVES_ALL]) &&
-                      store_level(store) >= NODE_CONDITION_LEVEL;
     return (struct store_report){.roster_version = version,
                                  .in_place = !summary.moving_count,
                                  .leads = summary.is_leading,
                                  .has_outdated_pins = placement_pins_are_outdated(store),
                                  .disk_full = store_disk_is_full(store),
                                  .runs_workers = atomic_load(&store->conditions[NODE_RUNS_WORKERS]),
-                                 .serves_all = serves_all};
+                                 .serves_all = atomic_load(&store->conditions[NODE_SERVES_ALL])};
 }
 
 bool store_node_alive(const struct store *store, uint32_t node)

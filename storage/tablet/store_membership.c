@@ -47,7 +47,7 @@ void store_roster_publish(struct store *store)
     node_set_store(&store->membership.leaving, roster->leaving);
     store_sparse_publish(store);
     store_recovery_publish(store);
-    atomic_store(&store->level, store_identity_level(id));
+    atomic_store(&store->level, id->level);
     atomic_store(&store->published_group_count, store->n_routes);
     atomic_store(&store->membership.version, roster->version);
     buf_reset(&store->membership.record);
@@ -266,14 +266,12 @@ static void reconfigure_group(struct task *task, void *arg)
 
 /* Returns the nodes that hold the group's voting replicas if the local replica may be deleted, and
  * the empty set otherwise. The replica may be deleted once it is not assigned to this node, and
- * all of them report that their replicas are in place (resharding.md, P4). The
- * cluster version must allow the deletion, because older releases cannot interpret what remains of
- * a deleted replica. */
+ * all of them report that their replicas are in place (resharding.md, P4). */
 static struct node_set find_successors(const struct store *store,
                                        const struct store_route_entry *route)
 {
     struct node_set holders = node_set_load(&route->holders);
-    if (store_route_has(route, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
+    if (store_route_has(route, store->node))
         return NODE_SET_EMPTY;
     if (store_has_bug(store, STORE_BUG_SHED_EARLY))
         return holders;

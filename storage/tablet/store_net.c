@@ -6,7 +6,7 @@
  * its own core, and posts the others.
  *
  * Appends for spare followers (raft_spare.h) travel in a frame of their own, whose RPC message is
- * one byte instead of empty (cluster version 13). The receiver holds such frames until the
+ * one byte instead of empty. The receiver holds such frames until the
  * sender's next ordinary request, or for SPARE_DELAY_NS, and then syncs and acknowledges them
  * together (transactions.md, C10). Once in that interval, the sender treats no follower as spare,
  * so that all of them compete and the fastest ones form the quorum.
@@ -158,7 +158,7 @@ void store_send(struct store_core *sc, const struct raft_message *message, bool 
         raft_message_encode(message, buf_extend(&out->urgent, size));
     if (message->flags & RAFT_FLAG_RENEWAL)
         return;
-    if (may_delay && OPTIMIZATION(batched_spare_appends) && store_level(sc->store) >= SPARE_LEVEL &&
+    if (may_delay && OPTIMIZATION(batched_spare_appends) &&
         out->spare.len + size < (size_t)OPTIMIZATION(spare_append_bytes)) {
         raft_message_encode(message, buf_extend(&out->spare, size));
         return;

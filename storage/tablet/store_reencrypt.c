@@ -6,7 +6,7 @@
 
 #include "base/crypto/encrypted_file.h"
 #include "base/crypto/keyring.h"
-#include "storage/lsm/lsm_reencrypt.h"
+#include "storage/lsm/transfer/lsm_reencrypt.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/snapshot_inbox.h"
 

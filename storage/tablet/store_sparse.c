@@ -42,8 +42,7 @@ void store_sparse_publish(struct store *store)
 {
     const struct store_identity *id = &store->dir->identity;
     struct node_set known = store_identity_known(id);
-    bool is_sparse = id->level >= STORE_SPARSE_LEVEL &&
-                     node_set_count(known) >= OPTIMIZATION(sparse_heartbeat_nodes);
+    bool is_sparse = node_set_count(known) >= OPTIMIZATION(sparse_heartbeat_nodes);
     /* The nodes that will vote are included, so that their support is there when it counts. */
     struct node_set monitors = node_set_union(store_identity_counted(id), zone_wanted_voters(id));
     monitors = node_set_union(monitors, node_set_load(&store->routes[0].holders));

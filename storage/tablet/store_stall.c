@@ -27,11 +27,6 @@ static uint8_t node_pressure(const struct store *store, uint32_t node)
     return atomic_load(&peer->was_alive) ? atomic_load(&peer->pressure) : 0;
 }
 
-bool store_stall_covers(const struct store *store, uint32_t group)
-{
-    return group != PLACE_SYSTEM_GROUP && atomic_load(&store->level) >= STORE_STALL_LEVEL;
-}
-
 void store_stall_update(struct store *store)
 {
     if (atomic_exchange(&store->stall.has_slow_command, false))

@@ -15,9 +15,6 @@
 
 #include "storage/tablet/store.h"
 
-/* Returns whether all writers of the group wait here. Its leader then accepts their rows even if
- * its memtables are over budget, because a commit that has begun cannot wait for long. */
-bool store_stall_covers(const struct store *store, uint32_t group);
 /* Samples this node's pressure. Core 0 calls it in each heartbeat turn. */
 void store_stall_update(struct store *store);
 /* Returns whether any live node has pressure. It is cheap enough for every write. */

@@ -202,11 +202,6 @@ uint32_t store_roster_version(const struct store *store)
     return atomic_load(&store->membership.version);
 }
 
-bool store_level_covers(const struct store *store, uint32_t group_id)
-{
-    return group_id <= atomic_load(&store->published_group_count);
-}
-
 uint32_t store_level(const struct store *store)
 {
     return atomic_load(&store->level);

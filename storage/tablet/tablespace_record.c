@@ -24,7 +24,7 @@ bool tablespace_record_is_needed(const struct store_identity *id)
     bool is_needed = id->roster.tablespaces.last_slot != 0;
     for (uint32_t i = 0; i < id->n_nodes; i++)
         is_needed |= id->nodes[i].region[0] != 0;
-    return is_needed && id->roster.version && id->level >= REGION_LEVEL;
+    return is_needed && id->roster.version;
 }
 
 void tablespace_record_put(struct buf *out, const struct store_identity *id)

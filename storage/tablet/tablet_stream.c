@@ -6,8 +6,8 @@
 #include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_kept.h"
+#include "storage/lsm/transfer/lsm_adopt.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_int.h"
 
@@ -232,8 +232,8 @@ int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reade
         if (!f->is_repeated)
             intmap_put(&by_uid, f->uid, f);
     }
-    int rc = in->claim ? find_kept(task, in, &by_uid, err) : 0;
-    if (!rc && in->claim && OPTIMIZATION(snapshot_file_reuse))
+    int rc = find_kept(task, in, &by_uid, err);
+    if (!rc)
         pin_installed(task, in, &by_uid);
     intmap_done(&by_uid);
     return rc;

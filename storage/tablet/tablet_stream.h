@@ -11,8 +11,8 @@
  *       CLOSE  -                     ends the file
  *       END    -                     ends the stream
  *
- * `stamp` is the commit timestamp of an ingested file (lsm_ingest.h) and needs cluster version 9.
- * KEPT needs cluster version 11, and follows this exchange before the stream's first element:
+ * `stamp` is the commit timestamp of an ingested file (lsm_ingest.h).
+ * KEPT follows this exchange before the stream's first element:
  *
  *     file list    for each file of the stream, in order: u64 uid | u64 size
  *     its answer   for each file: u8, which is 1 if the receiver has kept or installed the file

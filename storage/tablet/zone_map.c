@@ -133,8 +133,7 @@ struct node_set zone_wanted_voters(const struct store_identity *id)
     struct zone_map map;
     struct node_set holding = store_identity_holding(id);
     struct node_set system = id->roster.holders[0];
-    if (id->level >= STORE_SPARSE_LEVEL && node_set_count(holding) > STORE_VOTERS_MAX &&
-        node_set_count(system) >= PLACE_REPLICAS)
+    if (node_set_count(holding) > STORE_VOTERS_MAX && node_set_count(system) >= PLACE_REPLICAS)
         return system;
     if (node_set_count(system) >= PLACE_REPLICAS &&
         node_set_is_subset(system, region_find_labeled(id))) {

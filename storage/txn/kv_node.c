@@ -9,7 +9,7 @@
 #include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/entry/txn_table_hold.h"
-#include "storage/txn/gateway/kv_counter_writer.h"
+#include "storage/txn/gateway/counter/kv_counter_writer.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/early_release.h"
 #include "storage/txn/group/journal_news.h"

@@ -34,7 +34,7 @@ static bool uses_followers(struct kv *kv, const struct kv_share_request *request
 {
     const struct kv_read *read = request->read;
     return request->is_long && !read->has_writes && read->isolation != KV_SERIALIZABLE &&
-           OPTIMIZATION(follower_reads) && store_level(kv->store) >= KV_LEVEL_ROUND_TRIPS;
+           OPTIMIZATION(follower_reads);
 }
 
 /* ---- shards ---- */
@@ -142,7 +142,7 @@ static struct kv_ranges refine_ranges(struct task *task, struct kv *kv,
 {
     struct kv_ranges tablets = kv_range_list(kv, request->schema, 0, arena);
     struct kv_ranges coarse = request->is_partial ? tablets : by_group;
-    if (task && coarse.count <= DIVIDED_RANGES_MAX && store_level(kv->store) >= KV_RANGE_LEVEL) {
+    if (task && coarse.count <= DIVIDED_RANGES_MAX) {
         struct kv_ranges parts = divide_ranges(task, kv, coarse, arena);
         if (parts.count)
             return parts;

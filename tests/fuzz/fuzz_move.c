@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "base/encoding/history.h"
 #include "base/encoding/row.h"
-#include "storage/lsm/lsm_adopt.h"
+#include "storage/lsm/transfer/lsm_adopt.h"
 #include "storage/tablet/group_range_prepare.h"
 #include "storage/tablet/range_files.h"
 #include "tests/fuzz/fuzz_main.h"

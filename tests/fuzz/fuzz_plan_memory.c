@@ -36,6 +36,5 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     uint64_t baselines = 1 + prng_below(prng, TRIALS_MAX + 2);
     for (uint64_t runs = prng_below(prng, 40); runs; runs--)
         note(&memory, 1 + prng_below(prng, baselines), (float)(1u << prng_below(prng, 12)));
-    bool is_pin = memory.trial_count == 1 && prng_below(prng, 2);
-    (is_pin ? plan_memory_encode_pin : plan_memory_encode)(&memory, out);
+    plan_memory_encode(&memory, out);
 }

@@ -56,7 +56,6 @@ static void draw_regions(struct prng *prng, struct store_identity *id)
 {
     struct tablespace_record *record = &id->roster.tablespaces;
     struct err err;
-    id->level = REGION_LEVEL;
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].region[0] = (char)('a' + prng_below(prng, 3));
     record->last_slot = record->slot_of[1 + id->n_data_groups] = 1;
@@ -78,20 +77,19 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     assert(out->len == ORDER_BYTES);
     id->node_id = id->n_data_groups = 1;
     id->n_nodes = 4;
-    id->level = prng_below(prng, 2) ? STORE_LEVEL_UNWRITTEN + 1 : 0;
+    id->level = CLUSTER_VERSION_OLDEST + (uint32_t)prng_below(prng, 2);
     id->roster = (struct store_roster){
         .version = (uint32_t)prng_below(prng, 5),
         .n_founders = 3,
         .aside = node_set_from_mask(prng_below(prng, 15)),
         .leaving = node_set_from_mask(prng_below(prng, 16)),
         .holders = {node_set_upto(3), node_set_from_mask(1 + prng_below(prng, 14))}};
-    if (id->level && prng_below(prng, 2)) {
-        id->level = STORE_SPREAD_LEVEL;
+    if (prng_below(prng, 2)) {
         id->roster.holders[++id->n_data_groups] = id->roster.born[id->roster.n_added++] =
             node_set_from_mask(14);
         id->roster.n_closed = (uint32_t)prng_below(prng, 3);
     }
-    if (id->level && prng_below(prng, 2))
+    if (prng_below(prng, 2))
         draw_regions(prng, id);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;

@@ -103,8 +103,7 @@ if [ "${2:-all}" = all ]; then
     hunt "stores: source-ahead" "$B/store_sim" --scenes 200 --only "under faults" --bug 1048576
     hunt "stores: source-forgotten" "$B/store_sim" --scenes 200 --only "under faults" --bug 2097152
     hunt "stores: trims-ahead" "$B/store_sim" --scenes 200 --only "under faults" --bug 4194304
-    # Otherwise a new leader restores the locks, and the check rarely matters.
-    cluster locks-unchecked 256 60 "--lists --optimizations lock_reclaim=off"
+    cluster locks-unchecked 256 60 --lists
     cluster ticket-unasked $((1 << 46)) 3 --forwarding
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
     cluster distant-unasked $((1 << 46)) 5 --distant

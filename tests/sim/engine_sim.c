@@ -436,9 +436,7 @@ static void recover(struct world *w, struct task *task)
                                     .log_bytes_max = 128 << 10,
                                     .cache_bytes_max = 4 << 10,
                                     .ballast_bytes = 64 << 10};
-    static const _Atomic uint32_t level = LSM_LEVEL_PAGED;
-    struct lsm_node_config lsm_config = {.level = &level,
-                                         .memtable_bytes_one = 64 << 10,
+    struct lsm_node_config lsm_config = {.memtable_bytes_one = 64 << 10,
                                          .memtable_bytes_max = 128 << 10,
                                          .file_bytes_max = 32 << 10,
                                          .block_bytes_upper = 2 << 10,

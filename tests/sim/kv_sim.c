@@ -277,8 +277,6 @@ static void draw_fault(struct sim *sim)
 {
     uint32_t node = 1 + (uint32_t)prng_below(&sim->rng, sim->n_nodes);
     uint64_t ns = (50 + prng_below(&sim->rng, 1500)) * SIM_MS;
-    if (prng_chance(&sim->rng, 0.3))
-        sim_group_raise_generation(sim, 1 + (uint32_t)prng_below(&sim->rng, SIM_GROUPS));
     switch (prng_below(&sim->rng, 8)) {
     case 0:
     case 1:
@@ -416,9 +414,8 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
     optimization_values[OPTIMIZATION_ID_inherited_value_bytes] =
         !config->faults && config->seed % 3 == 0 ? 1 : OPTIMIZATION_NEVER;
     /* Some runs lose their locks with each leader, and some depend on its handover. */
-    optimization_values[OPTIMIZATION_ID_lock_reclaim] = config->seed % 5 != 0;
-    if (config->seed % 5 == 1)
-        optimization_values[OPTIMIZATION_ID_lock_log_bytes] = 64;
+    if (config->seed % 5 <= 1)
+        optimization_values[OPTIMIZATION_ID_lock_log_bytes] = config->seed % 5 ? 64 : 0;
     if (!config->faults && config->seed % 4 == 3)
         optimization_values[OPTIMIZATION_ID_early_prepares] = OPTIMIZATION_FORCED;
     sim->result = result;

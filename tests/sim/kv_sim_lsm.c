@@ -10,14 +10,14 @@
 #include "base/runtime/task.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_count.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_inherit.h"
 #include "storage/lsm/lsm_overlay.h"
 #include "storage/lsm/lsm_purge.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_scan_summary.h"
 #include "storage/lsm/lsm_unread.h"
-#include "storage/lsm/lsm_weigh.h"
+#include "storage/lsm/transfer/lsm_history.h"
+#include "storage/lsm/transfer/lsm_weigh.h"
 
 static void *must_alloc(size_t bytes)
 {

@@ -285,16 +285,6 @@ static void apply_entry(struct group *r, struct sim_entry *e, uint64_t index)
     };
     if (r->leading && e->term > r->term)
         stop_leading(r);
-    if (e->len == 1) { /* a split or merge raised the generation of the group's spans */
-        const uint8_t *old;
-        size_t len;
-        uint8_t next[4];
-        bool known = state_map_get(&r->state, "G", 1, &old, &len);
-        store_le32(next, (known ? load_le32(old) : 1) + 1);
-        state_map_put(&r->state, "G", 1, next, sizeof next);
-        r->applied = index;
-        return;
-    }
     kv_machine_ops.apply(r->machine, &apply, &command, &answer);
     r->applied = index;
     sim_trace(r->node->sim, 1, (uint64_t)r->node->id << 32 | r->shared->id, index);
@@ -416,16 +406,6 @@ static void append_entry(struct sim_group *g, const struct sim_entry *e)
     c->term = g->term;
     c->count = g->n_entries;
     sim_at(g->sim, &c->event, g->sim->now_ns + 2 * sim_delay(g->sim), run_commit);
-}
-
-void sim_group_raise_generation(struct sim *sim, uint32_t group)
-{
-    struct sim_group *g = &sim->groups[group];
-    struct sim_entry e = {.term = g->term, .len = 1, .bytes = calloc(1, 1)};
-    if (g->leader && sim->nodes[g->leader].groups[group]->leading)
-        append_entry(g, &e);
-    else
-        free(e.bytes);
 }
 
 /* Entries of this log are as long as their commands. */
@@ -774,11 +754,6 @@ uint32_t store_roster_version(const struct store *store)
 bool store_is_disk_full(const struct store *store)
 {
     return false;
-}
-
-bool store_level_covers(const struct store *store, uint32_t group_id)
-{
-    return group_id <= store_group_count(store);
 }
 
 uint32_t store_level(const struct store *store)

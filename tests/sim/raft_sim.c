@@ -205,7 +205,6 @@ void sim_step(struct raft_sim *s, struct sim_node *n, struct raft_event event)
     /* In some runs the patience changes all the time: no invariant may depend on it. */
     if (!s->calm && s->params.dup_per_mille == 100)
         event.patience_us = (event.now_us / 300000 + (uint64_t)n->at) % 4 * 400000;
-    event.is_paced = s->params.client_us != 4000;
     event.round_trip_us = event.patience_us / 8;
     event.read_limit = sim_hlc(s, n) + SIM_HLC_OFFSET_US;
     event.last_read = n->last_read > sim_hlc(s, n) ? n->last_read : sim_hlc(s, n);

@@ -478,7 +478,6 @@ void range_plan_world(struct world *world)
     world->verify = verify_group;
     world->n_nodes = node_counts[world->seed % sizeof node_counts];
     world->n_groups = 2 + world->seed % 3;
-    world->level = RPC_LEVEL;
     shared.is_calm = true;
 }
 

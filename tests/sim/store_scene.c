@@ -212,7 +212,6 @@ void store_scene_run(uint32_t scene, uint64_t seed, uint32_t bugs, bool verbose,
     if (scenes[scene].resumes) {
         world->is_idle = scenes[scene].idle_groups != 0;
         world->n_groups = world->is_idle ? scenes[scene].idle_groups : 1;
-        world->level = RPC_LEVEL;
     }
     if (scenes[scene].plan)
         scenes[scene].plan(world);

@@ -209,7 +209,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->n_nodes = node->world->n_nodes;
     id->n_data_groups = node->world->n_groups - 1;
     id->complete = true;
-    id->level = node->world->level;
+    id->level = RPC_LEVEL;
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;
 }

@@ -64,7 +64,6 @@ struct world {
     uint32_t injured; /* the node a scene is about */
     bool no_transfers; /* clients do not move leaderships */
     bool is_idle;      /* Clients pause, and nodes do not crash after a snapshot. */
-    uint32_t level;    /* The cluster version, unless the nodes form their cluster themselves. */
     bool flipped;
     bool bootstrap; /* the nodes form their cluster themselves */
     bool formed;

@@ -385,11 +385,6 @@ bool kv_level_take_finalization(const struct task *task, struct kv *kv)
     return false;
 }
 
-int kv_table_locks_check_version(struct kv *kv, struct err *err)
-{
-    return 0;
-}
-
 int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   uint8_t mode, uint8_t wait, struct err *err)
 {

@@ -108,6 +108,7 @@ static const struct {
     {"planner/opt/access/", "planner/opt/"},
     {"server/schema/common/", "server/schema/"},
     {"server/schema/common/", "server/backup/"},
+    {"server/schema/common/", "server/upgrade/"},
     {"types/func/aggregate/", "extensions/"},
 };
 

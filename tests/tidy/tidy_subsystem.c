@@ -29,6 +29,7 @@ static const struct subsystem subsystems[] = {
     {"server/builtin/", {"host.h", "host_answer.h"}},
     {"server/query/", {NULL}},
     {"server/schema/", {"common/ddl.h"}},
+    {"server/upgrade/repair/", {NULL}},
     {"server/command/", {"command.h"}},
     {"server/routine/", {"routine.h"}},
     {"server/check/", {"check.h"}},
@@ -36,7 +37,8 @@ static const struct subsystem subsystems[] = {
     {"server/large_object/", {"large_object.h"}},
     {"server/statement/", {"statement.h"}},
     {"server/replication/", {"replication.h"}},
-    {"server/maintenance/", {"maintenance.h"}},
+    {"server/maintenance/", {"maintenance.h", "maintenance_ddl.h"}},
+    {"server/upgrade/", {"upgrade.h"}},
     {"server/pgwire/", {"pgwire.h"}},
     {"server/http/", {"http.h"}},
     {"server/config/", {"config.h"}},
@@ -48,8 +50,11 @@ static_assert(SUBSYSTEM_COUNT <= (int)SUBSYSTEMS_MAX, "tidy.subsystem_lines is t
 
 /* This code changes catalog objects or works on the rows of tables itself, so it may use the inner
  * headers of server/schema. */
-static const char *const schema_builders[] = {"server/backup/", "server/check/",
-                                              "server/maintenance/", "server/command/explain_pin.c",
+static const char *const schema_builders[] = {"server/backup/",
+                                              "server/check/",
+                                              "server/maintenance/",
+                                              "server/upgrade/",
+                                              "server/command/explain_pin.c",
                                               "server/replication/slot_capture.c"};
 
 /* Returns the index of the subsystem that contains the path, or -1. */

@@ -19,7 +19,7 @@ enum change_kind {
     CHANGE_TRUNCATE = 'T',
     CHANGE_MESSAGE = 'M',
     CHANGE_ORIGIN = 'O', /* This and the next one are optional, and precede all others. */
-    CHANGE_BEGIN = 'B',  /* It needs cluster version 14. */
+    CHANGE_BEGIN = 'B',
 };
 
 enum { PUBLISH_INSERT = 1, PUBLISH_UPDATE = 2, PUBLISH_DELETE = 4, PUBLISH_TRUNCATE = 8 };
@@ -81,8 +81,7 @@ struct change_row {
     /* What the catalog said about the values when they were written (change_names.h). */
     const uint8_t *names;
     size_t names_len;
-    /* Flags the long values that an update has kept, which are null here. It may be NULL, and needs
-     * cluster version 14. */
+    /* Flags the long values that an update has kept, which are null here. It may be NULL. */
     bool *unchanged;
 };
 

@@ -1,6 +1,7 @@
 /* Numeric arithmetic, rounding and comparison on single values, using 128-bit integers. */
 #include "types/expr/decimal.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "types/type/numeric/numeric.h"
@@ -75,8 +76,7 @@ static inline bool widen(struct decimal *x, int32_t scale)
 {
     int32_t more = scale - x->scale;
     x->scale = scale;
-    return !more ||
-           (more <= DIGITS_MAX && !__builtin_mul_overflow(x->value, powers[more], &x->value));
+    return !more || (more <= DIGITS_MAX && !ckd_mul(&x->value, x->value, powers[more]));
 }
 
 static inline bool read_alike(const struct datum *a, const struct datum *b, struct decimal *x,
@@ -115,22 +115,21 @@ static inline bool round_to(struct decimal *x, int32_t scale)
 static bool add(const struct datum *a, const struct datum *b, struct datum *out)
 {
     struct decimal x, y;
-    return read_alike(a, b, &x, &y) && !__builtin_add_overflow(x.value, y.value, &x.value) &&
+    return read_alike(a, b, &x, &y) && !ckd_add(&x.value, x.value, y.value) &&
            give(x.value, x.scale, out);
 }
 
 static bool subtract(const struct datum *a, const struct datum *b, struct datum *out)
 {
     struct decimal x, y;
-    return read_alike(a, b, &x, &y) && !__builtin_sub_overflow(x.value, y.value, &x.value) &&
+    return read_alike(a, b, &x, &y) && !ckd_sub(&x.value, x.value, y.value) &&
            give(x.value, x.scale, out);
 }
 
 static bool multiply(const struct datum *a, const struct datum *b, struct datum *out)
 {
     struct decimal x, y;
-    return read_decimal(a, &x) && read_decimal(b, &y) &&
-           !__builtin_mul_overflow(x.value, y.value, &x.value) &&
+    return read_decimal(a, &x) && read_decimal(b, &y) && !ckd_mul(&x.value, x.value, y.value) &&
            give(x.value, x.scale + y.scale, out);
 }
 

@@ -3,6 +3,7 @@
 #include "types/expr/word.h"
 
 #include <math.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "types/type/array_table.h"
@@ -374,9 +375,9 @@ static inline __attribute__((always_inline)) bool
 combine(enum op op, const struct step *step, union word *r, union word s)
 {
     switch (op) {
-    case INT_ADD: return !__builtin_add_overflow(r->i, s.i, &r->i);
-    case INT_SUB: return !__builtin_sub_overflow(r->i, s.i, &r->i);
-    case INT_MUL: return !__builtin_mul_overflow(r->i, s.i, &r->i);
+    case INT_ADD: return !ckd_add(&r->i, r->i, s.i);
+    case INT_SUB: return !ckd_sub(&r->i, r->i, s.i);
+    case INT_MUL: return !ckd_mul(&r->i, r->i, s.i);
     case INT_DIV: return divide(INT_DIV, &r->i, s.i);
     case INT_MOD: return divide(INT_MOD, &r->i, s.i);
     case INT_EQ: r->i = r->i == s.i; return true;
@@ -401,7 +402,7 @@ combine(enum op op, const struct step *step, union word *r, union word s)
     case INT_LEFT: case INT_RIGHT: return shift(op, step, &r->i, s.i);
     case INT_LEAST: r->i = s.i < r->i ? s.i : r->i; return true;
     case INT_GREATEST: r->i = s.i > r->i ? s.i : r->i; return true;
-    case INT_ABS: return r->i >= 0 || !__builtin_sub_overflow(0, r->i, &r->i);
+    case INT_ABS: return r->i >= 0 || !ckd_sub(&r->i, 0, r->i);
     case ELEMENT: return load_element(step, (int32_t[]){(int32_t)r->i}, 1, r);
     case ELEMENT_2D: return load_element(step, (int32_t[]){(int32_t)r->i, (int32_t)s.i}, 2, r);
     case LOAD: *r = s; return true;

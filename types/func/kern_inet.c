@@ -1,4 +1,6 @@
 /* Functions and operators of inet, cidr, macaddr and macaddr8. */
+#include <stdckdint.h>
+
 #include "types/func/hash.h"
 #include "types/func/kern_row.h"
 #include "types/type/module/inet.h"
@@ -188,7 +190,7 @@ static int refuse_range(struct err *err)
 static int shift(struct kern_row *r, struct inet ip, int128 by, struct err *err)
 {
     uint128 n;
-    if (__builtin_add_overflow(number_of(&ip), by, &n) || (ip.size == 4 && n > UINT32_MAX))
+    if (ckd_add(&n, number_of(&ip), by) || (ip.size == 4 && n > UINT32_MAX))
         return refuse_range(err);
     for (uint32_t i = ip.size; i-- > 0; n >>= 8)
         ip.address[i] = (uint8_t)n;
@@ -210,7 +212,7 @@ ROW_KERNEL(inetmi)
     if (a.size != b.size)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "cannot subtract inet values of different sizes");
-    if (__builtin_sub_overflow(number_of(&a), number_of(&b), &difference))
+    if (ckd_sub(&difference, number_of(&a), number_of(&b)))
         return refuse_range(err);
     return give_i64(r, difference);
 }

@@ -14,8 +14,7 @@ struct datum;
 
 /* Returns true if hash partitioning supports key columns of this type. */
 bool partition_hash_supports(uint32_t type);
-/* Returns true for the supported types that are hashed as a word or a string of bytes. The others
- * need cluster version 14. */
+/* Returns true for the supported types that are hashed as a word or a string of bytes. */
 bool partition_hash_is_plain(uint32_t type);
 /* Combines `hash`, the hash of the preceding key columns (0 for the first), with the next column's
  * value and returns the result. A NULL value leaves the hash unchanged. */

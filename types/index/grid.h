@@ -15,7 +15,7 @@
  * Invariants:
  * 1. The boxes of a value's keys together contain its bounding box.
  * 2. No key has a zero byte.
- * 3. The keys belong to cluster version 14, depend on no library, and must never change.
+ * 3. The keys are stored, depend on no library, and must never change.
  */
 #ifndef CAIRN_TYPES_INDEX_GRID_H
 #define CAIRN_TYPES_INDEX_GRID_H

@@ -38,7 +38,7 @@ void item_list_push(struct item_list *list, struct bytes_view bytes);
 /* Sorts the keys in ascending order and removes duplicates. */
 void item_list_sort(struct item_list *list);
 
-enum item_search_kind {
+enum item_search_kind : uint8_t {
     ITEM_EVERY, /* Matches all rows, because the index cannot narrow the search. */
     ITEM_ONE,   /* Matches rows that have the key `low`. */
     /* Matches rows with a key from `low` up to and including the keys prefixed by `high`. */
@@ -54,7 +54,7 @@ struct item_filter {
 };
 
 struct item_search {
-    uint8_t kind; /* An enum item_search_kind value. */
+    enum item_search_kind kind;
     uint8_t depth;
     /* True if the search finds only rows that satisfy the condition, so no recheck is needed. */
     bool exact;

@@ -19,7 +19,7 @@ static const struct {
                                 STOP_WORDS(finnish),    STOP_WORDS(french),  STOP_WORDS(german),
                                 STOP_WORDS(hungarian),  STOP_WORDS(italian), STOP_WORDS(norwegian),
                                 STOP_WORDS(portuguese), STOP_WORDS(russian), STOP_WORDS(spanish),
-                                STOP_WORDS(swedish)};
+                                STOP_WORDS(swedish),    STOP_WORDS(nepali),  STOP_WORDS(turkish)};
 
 /* Sizes for the lexeme cache. A few words make up most of any text, and stemming a word costs as
  * much as all its other processing. The cache keeps the last lexeme for each hash slot and grows as

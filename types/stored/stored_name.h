@@ -8,7 +8,7 @@
  *     \x01v                VALUE in the check constraint of a domain
  *     \x01<place>          inside a string constant, the label of an enum
  *
- * The following forms are written from cluster version 13 on.
+ * Text from before store format 9 lacks the following forms.
  *
  *     \x01<oid>c<attnum>   a column of a relation whose alias cannot list columns: the target of a
  *                          statement, EXCLUDED, a rule's OLD and NEW, and a row value in a query

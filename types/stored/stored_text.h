@@ -6,7 +6,7 @@
  *
  *     for (struct stored_ref ref = stored_text_refs(text); stored_text_next(&ref);)
  *
- * From cluster version 13 on, a text that uses casts of CREATE CAST lists them, each in the form
+ * A text that uses casts of CREATE CAST lists them, each in the form
  * "<from>,<to>,<function><context>;". An expression is enclosed in a call, "\x01k"('<list>', ...),
  * so that the list stays with it inside another text. A statement is followed by a comment that
  * contains "\x01k"('<list>'). The body of a routine has that comment even if the list is empty.

@@ -75,8 +75,7 @@ static int recv_interval(const struct type_env *env, const uint8_t *p, int32_t t
                           .days = (int32_t)load_be32(p + 8),
                           .months = (int32_t)load_be32(p + 12)};
     iv.is_infinite = interval_is_extreme(&iv) && input_rules_accept_new_forms(env);
-    int rc = iv.is_infinite ? type_env_check_upgraded(env, "an infinite interval", err)
-                            : interval_apply_typmod(&iv, typmod, err);
+    int rc = iv.is_infinite ? 0 : interval_apply_typmod(&iv, typmod, err);
     if (rc == 0)
         *out = interval_datum(&iv, arena);
     return rc;

@@ -1,7 +1,7 @@
 /* box.h: the values of the types box2d and box3d.
  *
  * A box2d is stored as a `struct geom_bounds`. A box3d adds f64 z min, f64 z max and i32 SRID.
- * Numbers are little-endian. The formats belong to cluster version 14.
+ * Numbers are little-endian.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_SHAPE_BOX_H
 #define CAIRN_EXTENSIONS_POSTGIS_SHAPE_BOX_H

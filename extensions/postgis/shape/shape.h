@@ -10,7 +10,7 @@
  *             | u32 count, (u8 kind, list) x count    for a collection
  *
  * Numbers are little-endian and not aligned. Both types have this format, and the bounds of a
- * geography are those of its vertices. The format belongs to cluster version 14.
+ * geography are those of its vertices.
  *
  * Invariants:
  * 1. All parts of a shape have the same dimensions. Only the SRID of the outermost one is stored.
@@ -28,7 +28,7 @@ enum { SRID_UNKNOWN = 0, SRID_WEB_MERCATOR = 3857, SRID_WGS84 = 4326, SRID_MAX =
 enum { SHAPE_DEPTH_MAX = 32 };
 
 /* The numbers are those of the well-known binary format. */
-enum geom_kind {
+enum geom_kind : uint8_t {
     GEOM_POINT = 1,
     GEOM_LINESTRING,
     GEOM_POLYGON,
@@ -43,7 +43,7 @@ enum { GEOM_KIND_NAMED_MAX = 15 };
 /* A point or a line string has `count` vertices. Any other kind has `count` parts. The parts of a
  * polygon are its rings, which are line strings, and the first is the exterior one. */
 struct geom {
-    uint8_t kind; /* An enum geom_kind. */
+    enum geom_kind kind;
     bool has_z, has_m;
     int32_t srid;
     uint32_t count;

@@ -41,7 +41,7 @@ enum {
     VECTOR_NO_PARTITION = INT32_MAX,
 };
 
-enum vector_state {
+enum vector_state : uint8_t {
     VECTOR_ACTIVE,
     VECTOR_RETIRED,  /* Its entries are moving to other partitions. */
     VECTOR_UNRANKED, /* It is retired, and its entries may be far from its centroid. */
@@ -86,7 +86,7 @@ struct vector_header {
 struct vector_partition {
     uint32_t number;
     uint32_t planned_size; /* The number of entries that maintenance regards as normal for it. */
-    uint8_t state;         /* enum vector_state */
+    enum vector_state state;
 };
 
 /* The decoders return false for an invalid row, and *out is then undefined. */

@@ -11,6 +11,7 @@
 #include "planner/catalog/descriptor.pb-c.h"
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/older_results.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat.h"
 #include "types/func/library_version.h"
@@ -169,7 +170,10 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     /* The index of a constraint must stay valid for ON CONFLICT. */
     out->is_hidden = x->valid && x->n_keys && library_stamp_is_stale(x->keys->libraries) &&
                      !x->unique && !x->keys->oper;
-    out->valid = x->valid && !out->is_hidden;
+    out->results_version = older_results_encode_index(x);
+    bool has_older_results = older_results_hide_index(out->results_version);
+    out->valid = x->valid && !out->is_hidden && !has_older_results;
+    out->is_hidden &= !has_older_results;
     out->retired = x->retired && !x->valid;
     out->clustered = x->clustered;
     out->identifies = x->identifies;
@@ -213,7 +217,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .primary = x->primary,
         .unique = x->unique,
         .nulls_not_distinct = x->nulls_not_distinct,
-        .valid = x->valid || x->is_hidden,
+        .valid = x->valid || x->is_hidden || older_results_hide_index(x->results_version),
         .retired = x->retired,
         .clustered = x->clustered,
         .identifies = x->identifies,
@@ -245,6 +249,8 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
             .desc = x->keys[i]->desc,
             .nulls_first = x->keys[i]->nulls_first,
         };
+    if (older_results_apply_to_index(out))
+        out->keys->results = older_results_decode(x->results_version);
     /* What the first version wrote for an index that names a column twice cannot be read: then
      * relation_in says what it should be, and the node finds it without tablets (ddl_reindex.c). */
     struct err ignored;
@@ -391,6 +397,7 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->keys_disabled = r->keys_disabled;
     out->unlogged = r->unlogged;
     out->tablespace = r->tablespace;
+    out->results_version = older_results_apply_to_rows(r) ? older_results_encode(r->results) : 0;
     out->row_security = r->row_security;
     out->force_row_security = r->force_row_security;
     if (r->statistics) {
@@ -483,6 +490,8 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
                            "an index references a column that its table does not have");
         restore_schema(arena, rel, &rel->indexes[i]);
     }
+    if (older_results_apply_to_rows(rel))
+        rel->results = older_results_decode(r->results_version);
     *out = rel;
     return 0;
 }

@@ -35,7 +35,7 @@ static Cairn__CatFunction *function_out(const struct cat_function *f, struct are
     out->security_definer = f->security_definer;
     out->leakproof = f->leakproof;
     out->sql_body = f->sql_body;
-    out->has_full_types = f->has_full_types;
+    out->is_typed = true;
     out->language = f->language;
     out->result = f->result;
     out->cost = f->cost;
@@ -72,7 +72,6 @@ static struct cat_function *function_in(const Cairn__CatFunction *f, struct aren
                                  .security_definer = f->security_definer,
                                  .leakproof = f->leakproof,
                                  .sql_body = f->sql_body,
-                                 .has_full_types = f->has_full_types,
                                  .language = f->language,
                                  .result = f->result,
                                  .cost = f->cost,

@@ -10,7 +10,8 @@
 #include "planner/catalog/catalog.h"
 
 /* Returns the alias of the join without the names of dropped columns. Positions after a function or
- * a set operation in the join are not known, so their names are kept (planner/bind/realign.h). */
+ * a set operation in the join are not known, so their names are kept
+ * (planner/bind/stored/realign.h). */
 struct ast_alias *join_alias_current(const struct catalog_view *view, struct arena *arena,
                                      const struct ast_join_expr *join);
 /* Returns the number of leading positions that are known, or UINT32_MAX if all are. */

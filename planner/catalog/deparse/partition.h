@@ -10,7 +10,7 @@
  *             h           followed by the modulus and the remainder
  *             d           the default partition
  *
- * From cluster version 13 on, a "-" after a bound's letter means that the partition is being
+ * A "-" after a bound's letter means that the partition is being
  * detached concurrently. Queries on its parent omit it, but schema changes still reach it.
  *
  * Each value starts with its enum partition_tag. The rest is a literal whose meaning does not

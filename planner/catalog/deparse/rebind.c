@@ -114,6 +114,17 @@ static int find_stored_form(struct ast_node *node, void *arg)
     return type && extension_has(type->oid) ? -1 : 0;
 }
 
+/* IN, BETWEEN, CASE and LIKE imply these operators. */
+static bool may_imply_user_operator(const struct catalog_view *view)
+{
+    static const char *const names[] = {"=",  "<>", "<",   "<=",  ">",
+                                        ">=", "~~", "!~~", "~~*", "!~~*"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (search_path_has_routine(view, names[i]))
+            return true;
+    return false;
+}
+
 struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
                                   struct ast_node *expr, const char *casts)
 {
@@ -121,6 +132,7 @@ struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena 
         ast_is(column_ref, expr))
         return expr;
     bool may_change = catalog_view_next(view, CLASS_CAST, &(uint64_t){0}) ||
+                      may_imply_user_operator(view) ||
                       ast_walk(expr, arena, find_older_constant, NULL) ||
                       ast_walk(expr, arena, find_stored_form, NULL) ||
                       ast_walk(expr, arena, find_newer_constant, NULL);

@@ -9,8 +9,8 @@
  * stored again, so that a copy has the same text as its original.
  *
  * IN, CASE and similar constructs have no syntax for a schema. They cannot be stored with a
- * user-defined operator (feature_not_supported, 0A000), and in the server's own statements they
- * always use the built-in operator.
+ * user-defined operator (feature_not_supported, 0A000), and in copied text and the server's own
+ * statements they always use the built-in operator.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_REBIND_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_REBIND_H
@@ -23,8 +23,8 @@
 void bound_qualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
 /* Reverses bound_qualify by removing pg_catalog from the same names. */
 void bound_unqualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
-/* Encloses an expression in the list `casts` if a statement could otherwise give it other casts,
- * or store its constants in another form. An expression that has a list keeps it. */
+/* Encloses an expression in the list `casts` if a statement could otherwise give it other casts
+ * or operators, or store its constants in another form. An expression that has a list keeps it. */
 struct ast_node *bound_keep_casts(const struct catalog_view *view, struct arena *arena,
                                   struct ast_node *expr, const char *casts);
 /* Parses a stored expression of a table or domain, and applies bound_qualify and

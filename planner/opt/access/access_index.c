@@ -30,7 +30,7 @@ const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
     if (!known->indexes)
         known->indexes = arena_array(p->arena, struct bound_index, r->n_indexes);
     struct bound_index *trees = &known->indexes[x - r->indexes];
-    if (!trees->keys && (library_stamp_fit(x->keys->libraries, p->arena) != LIBRARY_FIT_CURRENT ||
+    if (!trees->keys && (index_library_fit(x, p->arena) != LIBRARY_FIT_CURRENT ||
                          bind_index(p->b, rel, x, trees, &ignored)))
         return NULL;
     return depends_on_settings(x, trees) ? NULL : trees;

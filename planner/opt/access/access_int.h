@@ -138,7 +138,7 @@ struct pnode *plan_system_scan(struct planner *p, struct rel *rel, struct expr *
 
 /* The planner's form of struct plan_search, before the plan is emitted. */
 struct psearch {
-    uint8_t kind; /* enum plan_search_kind */
+    enum plan_search_kind kind;
     uint32_t n_parts;
     struct psearch **parts;
     const struct cat_index *index;

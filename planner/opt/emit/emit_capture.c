@@ -1,7 +1,7 @@
 /* emit_capture.c: puts the relation record and the row filters of a table into a plan. */
 #include "planner/opt/emit/emit_capture.h"
 
-#include "planner/bind/bind_virtual.h"
+#include "planner/bind/stored/bind_virtual.h"
 #include "planner/opt/access/partition_pruning.h"
 
 int emit_capture_bind_filter(struct planner *p, const struct rel *rel,

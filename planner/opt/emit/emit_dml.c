@@ -6,8 +6,8 @@
 
 #include "base/config/optimization.h"
 #include "planner/bind/bind_returning.h"
-#include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored/bind_virtual.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
@@ -15,6 +15,7 @@
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/older_results.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/access/index_paths.h"
@@ -676,6 +677,10 @@ static bool is_routed_by_bound(struct planner *p, const struct rel *rel)
 static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
                        struct expr *const *set, plan_off *out, struct err *err)
 {
+    /* DELETE stays possible, so that the duplicates that fail a rebuild can be removed. */
+    if (command != PLAN_DELETE && older_results_check_writable(rel->object->relation, err))
+        return err->code;
+
     const struct cat_object *obj = rel->object;
     struct pnode *row = row_input(p, rel);
     struct plan_target t;

@@ -198,7 +198,7 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     bool table = !x || x->primary;
     const struct kv_schema *schema = table ? r->schema : x->schema;
     bool may_lack_entries =
-        x && (!x->valid || library_stamp_fit(x->keys->libraries, p->arena) != LIBRARY_FIT_CURRENT);
+        x && (!x->valid || index_library_fit(x, p->arena) != LIBRARY_FIT_CURRENT);
     struct plan_target_index t = {.unique = table || x->unique,
                                   .nulls_not_distinct = x && x->nulls_not_distinct,
                                   .partial = may_lack_entries,

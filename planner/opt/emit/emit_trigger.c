@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
-#include "planner/bind/bind_virtual.h"
+#include "planner/bind/stored/bind_virtual.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "types/stored/stored_text.h"
 

@@ -9,8 +9,8 @@
  *     Top-N Sort, Limit        one sort, and a limit that counts for each number
  *     Keep by Key              the pairs of outer rows and cached rows
  *
- * The executor uses the copy once the cache is filled (executor/op/subquery_group.h). The copy has
- * no effects, so the executor can discard a run that fails.
+ * The executor uses the copy once the cache is filled (executor/op/subquery/subquery_group.h). The
+ * copy has no effects, so the executor can discard a run that fails.
  */
 #ifndef CAIRN_PLANNER_OPT_EMIT_SUBQUERY_GROUP_H
 #define CAIRN_PLANNER_OPT_EMIT_SUBQUERY_GROUP_H

@@ -1,5 +1,5 @@
 /* alternative_terms.h: finds the keys by which a nested loop can search for a condition that has
- * alternatives (executor/op/join_alternatives.h).
+ * alternatives (executor/op/join/join_alternatives.h).
  *
  * The condition is an IN, an `= ANY`, or an OR of those and of equalities. An arm of the OR may
  * have further conditions. An arm without an equality needs a condition on one side.

@@ -1,5 +1,5 @@
 /* estimate_expression.c: finds the statistics that ANALYZE has gathered for an expression. */
-#include "planner/bind/bind_statistics.h"
+#include "planner/bind/stored/bind_statistics.h"
 #include "planner/catalog/deparse/statistics_expression.h"
 #include "planner/opt/node/estimate.h"
 #include "types/expr/imply.h"

@@ -1,7 +1,7 @@
 /* guided_search.c: computes the steps of plan nodes. Steps are stored, so their hash must stay.
  *
  * An even step identifies an index by its definition, which a rename keeps and partitions share.
- * An odd step identifies it by its name. Nodes below cluster version 13 know only odd steps. */
+ * An odd step identifies it by its name. Only pins from store format 8 have odd steps. */
 #include "planner/opt/node/guided_search.h"
 
 #include <stdlib.h>
@@ -60,7 +60,7 @@ static uint64_t hash_index(const struct planner *p, const struct cat_object *tab
 static uint32_t step_of(const struct planner *p, const struct pnode *n)
 {
     const struct plan_guide *guide = p->opt->judge->guide;
-    bool uses_names = guide && guide->step_count ? guide->steps[0] & 1 : p->opt->has_older_nodes;
+    bool uses_names = guide && guide->step_count && guide->steps[0] & 1;
     uint16_t kind = n->kind == PLAN_OP_MERGE_APPEND ? PLAN_OP_APPEND : n->kind;
     uint64_t inputs;
     if (kind == PLAN_OP_APPEND &&

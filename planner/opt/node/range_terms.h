@@ -1,6 +1,6 @@
 /* range_terms.h: finds the inequalities by which a join or a subquery cache can search its rows
- * (executor/op/join_range.h), as in `at >= start AND at < stop` or in a test for overlap. A nested
- * loop needs two, a condition on bounding boxes (box_terms.h), or one with alternatives
+ * (executor/op/join/join_range.h), as in `at >= start AND at < stop` or in a test for overlap. A
+ * nested loop needs two, a condition on bounding boxes (box_terms.h), or one with alternatives
  * (alternative_terms.h). Beside a key, one inequality suffices. */
 #ifndef CAIRN_PLANNER_OPT_NODE_RANGE_TERMS_H
 #define CAIRN_PLANNER_OPT_NODE_RANGE_TERMS_H

@@ -5,7 +5,7 @@
  * A position is thus restored as of the same time as the rows that committed with it.
  * The range also has the LSN for standbys (job_archive.h), and the images of prepared
  * transactions (prepared_image.h).
- * Every file from BACKUP_ORIGINS_LEVEL on has the table, even if the cluster has none.
+ * Every file from BACKUP_FIRST_WITH_ORIGINS on has the table, even if the cluster has none.
  */
 #ifndef CAIRN_SERVER_BACKUP_RESTORE_ORIGIN_ROWS_H
 #define CAIRN_SERVER_BACKUP_RESTORE_ORIGIN_ROWS_H

@@ -22,7 +22,7 @@
 
 /* This bit and the new ID of an index form the slot which says that the index was given up. */
 #define SLOT_GIVEN_UP (UINT64_C(1) << 62)
-/* This slot has the first plan's fingerprint as a u64, from cluster version 14 on. */
+/* This slot has the first plan's fingerprint as a u64. A job from store format 9 lacks it. */
 #define SLOT_FINGERPRINT (UINT64_C(1) << 61)
 
 struct restore_load {
@@ -156,7 +156,7 @@ static int show_objects(struct restore *r, struct err *err)
 static int save_fingerprint(struct restore *r, struct job *job, struct err *err)
 {
     uint8_t bytes[8];
-    if (!r->plan.may_convert || !restore_plan_joins_database(&r->plan))
+    if (!restore_plan_joins_database(&r->plan))
         return 0;
     store_le64(bytes, r->plan.fingerprint);
     return job_save_now(r->d.task, job, SLOT_FINGERPRINT,

@@ -20,8 +20,7 @@ static bool has_other_locale(const struct restore_plan *p, bool is_order_only)
     struct database_locale own = database_locale_of(p->d->view);
     if (is_order_only)
         saved.rules.letters = own.rules.letters;
-    bool has_other_c_letters = !is_order_only && !saved.c_letters != !own.c_letters;
-    return has_other_c_letters || !database_locale_is_alike(&saved, &own);
+    return !database_locale_is_alike(&saved, &own);
 }
 
 bool restore_locale_differs(const struct restore_plan *p)

@@ -40,7 +40,7 @@ static int enter_schema(struct naming *n, const char *name, const struct cat_obj
         return session_unsupported(err, "restoring into a temporary schema");
     if (hashmap_get(&n->created, name, strlen(name)))
         return 0;
-    if (!saved || !p->may_convert || catalog_view_namespace(n->d->view, name))
+    if (!saved || catalog_view_namespace(n->d->view, name))
         return ddl_namespace_for(n->d, &place, &n->schema_oid, err);
     if (strncmp(name, "pg_", strlen("pg_")) == 0)
         return err_set(err, ERR_RESERVED_NAME, "unacceptable schema name \"%s\"", name);
@@ -73,7 +73,7 @@ static bool goes_to_target(const struct naming *n, const struct cat_object *obj,
     if (!own || restore_match_is_member(p, obj) ||
         (is_table_part(obj) && (!p->keeps_names || p->request->scope == RESTORE_BARE_TABLE)))
         return true;
-    return !(p->keeps_names && p->may_convert) && !catalog_view_namespace(n->d->view, own->name);
+    return !p->keeps_names && !catalog_view_namespace(n->d->view, own->name);
 }
 
 static int place_object(struct naming *n, struct cat_object *obj, struct err *err)

@@ -34,7 +34,6 @@ void restore_plan_init(struct restore_plan *p, struct ddl *d, const struct resto
     intmap_init(&p->places);
     intmap_init(&p->shapes);
     intmap_init(&p->names);
-    p->may_convert = store_level(d->s->node->store) >= RESTORE_SET_LEVEL;
 }
 
 void restore_plan_done(struct restore_plan *p)

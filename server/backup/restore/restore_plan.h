@@ -54,7 +54,6 @@ struct restore_plan {
     uint64_t fingerprint;
     uint32_t match_depth; /* It limits the recursion through nested types. */
     bool keeps_names;     /* The tables get their old schemas and names. */
-    bool may_convert;     /* All nodes can convert rows, and can restore types. */
     bool converts;        /* The plan needs that ability. */
     bool has_other_code;  /* An expression may have other results than it had. */
 };

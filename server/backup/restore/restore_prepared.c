@@ -121,6 +121,8 @@ static bool has_same_entries(const struct cat_index *saved, const struct cat_ind
     for (uint32_t k = 0; k < saved->n_keys; k++)
         if (saved->keys[k].sort_version != restored->keys[k].sort_version)
             return false;
+    if (saved->keys->results && !restored->keys->results)
+        return false;
     const char *before = saved->keys->libraries, *now = restored->keys->libraries;
     return saved->form != INDEX_VECTOR && strcmp(before ? before : "", now ? now : "") == 0;
 }

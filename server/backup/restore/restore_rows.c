@@ -39,8 +39,7 @@ void restore_rows_prepare(struct restore_target *t)
     struct phys_part *parts;
     uint32_t n = phys_key(t->table->relation, NULL, d->arena, &parts);
     t->schema = t->table->relation->schema;
-    if (t->plan->request->scope == RESTORE_DATABASE ||
-        (restore_plan_joins_database(t->plan) && t->plan->may_convert))
+    if (t->plan->request->scope == RESTORE_DATABASE || restore_plan_joins_database(t->plan))
         find_oid_columns(t);
     struct phys_part *saved;
     uint32_t saved_count = phys_key(t->saved->relation, NULL, d->arena, &saved);

@@ -149,7 +149,7 @@ static void reach_column(struct search *s, const struct cat_column *c)
 
 static bool may_add(struct search *s, const struct cat_object *saved)
 {
-    if (s->need == NEED_EXISTING || !s->p->may_convert || restore_plan_is_table(saved))
+    if (s->need == NEED_EXISTING || restore_plan_is_table(saved))
         return false;
     if (saved->foreign) /* A server would lack its user mappings. */
         return false;
@@ -174,9 +174,6 @@ static void visit(struct search *s, const struct cat_object *saved)
             s->missing = saved->name;
         return;
     }
-    if (s->need == NEED_ROWS && !s->p->may_convert &&
-        (here->oid != saved->oid || restore_match_shape(s->p, here, saved)))
-        s->missing = saved->name;
     if (saved->type)
         reach_column(s, &saved->type->base);
     for (uint32_t i = 0; saved->relation && i < saved->relation->n_columns; i++)

@@ -178,8 +178,7 @@ int restore_values_convert_plan(struct restore_plan *p, struct intmap *earlier, 
     bool joins = restore_plan_joins_database(p);
     if (restore_plan_allocate(p, earlier, err))
         return err->code;
-    if (joins && p->may_convert &&
-        (has_naming_column(&p->objects) || has_naming_column(&p->bound)) &&
+    if (joins && (has_naming_column(&p->objects) || has_naming_column(&p->bound)) &&
         translate_names(p, earlier, err))
         return err->code;
     p->conversion =

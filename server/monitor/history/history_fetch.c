@@ -103,8 +103,7 @@ static int ask_node(struct task *task, void *arg, uint32_t id, struct err *err)
     if (id == store_node_id(x->node->store))
         return answer(task, x->node, x->method, buf_reader_of(x->request.data, x->request.len),
                       &x->replies[id], err);
-    bool is_known = x->method == METHOD_HISTORY || store_level(x->node->store) >= HISTORY_LEVEL;
-    if (is_known && gather_ask(task, x->node, id, x->method, &x->request, &reply)) {
+    if (gather_ask(task, x->node, id, x->method, &x->request, &reply)) {
         buf_put(&x->replies[id], reply.msg, reply.msg_len);
         rpc_reply_done(&reply);
     } else {

@@ -187,7 +187,8 @@ static uint32_t find_peer_behind(const struct learned_sync *sync, uint32_t id)
         if (node_set_has(nodes, id) && id != store_node_id(sync->node->store) &&
             (!peer->boot_us || peer->wants_all || peer->confirmed < peer->merged_until ||
              peer->confirmed < learned_store_last_put(sync->store)) &&
-            env_mono_ns(sync->node->env) >= peer->retry_at && gather_may_ask(sync->node, id))
+            env_mono_ns(sync->node->env) >= peer->retry_at &&
+            store_node_alive(sync->node->store, id))
             return id;
     }
     return 0;

@@ -34,7 +34,7 @@ struct cat_object *plan_pin_create(uint32_t oid, const struct plan_memory *pin)
     struct pin_name name = make_name(pin->query_id);
     struct cat_object *object = cat_object_create(CLASS_PLAN_PIN, oid, pin->db_oid, name.text);
     struct buf bytes = {0}, hex = {0};
-    plan_memory_encode_pin(pin, &bytes);
+    plan_memory_encode(pin, &bytes);
     for (size_t i = 0; i < bytes.len; i++)
         buf_printf(&hex, "%02x", bytes.data[i]);
     object->n_settings = 1;

@@ -91,17 +91,6 @@ static void read_machine(struct task *task, struct sql_node *node)
     buf_done(&bytes);
 }
 
-/* Earlier versions saved regression trees. The file stays, in case the upgrade is rolled back. */
-static void report_old_model(struct task *task, struct sql_node *node)
-{
-    struct buf bytes = {0};
-    read_file(task, node, "cost_model", &bytes);
-    if (bytes.len)
-        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_TEXT("file", "cost_model"),
-                  LOG_TEXT("why", "the model of an earlier version is not used: delete the file"));
-    buf_done(&bytes);
-}
-
 static void read_files(struct task *task, struct sql_node *node)
 {
     struct cost_models *models = node->models;
@@ -116,8 +105,6 @@ static void read_files(struct task *task, struct sql_node *node)
     /* Without a thread CPU clock the calibration is not read (calibration.h, invariant 3). */
     if (!models->is_read && env_thread_cpu_ns(node->env))
         read_machine(task, node);
-    if (!models->is_read)
-        report_old_model(task, node);
     models->is_read = true;
     models->is_changing = false;
 }

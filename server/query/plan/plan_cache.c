@@ -623,8 +623,6 @@ static void put_variables(const struct planner_variables *all, struct buf *key)
                               all->prefer_variable,
                               all->prefer_column,
                               all->routine_owner,
-                              all->is_of_older_routine,
-                              all->keeps_results,
                               all->is_of_standard_body,
                               all->is_of_definition};
     buf_put(key, "\0v", 2);

@@ -71,7 +71,7 @@ void plan_guard_save(const struct session *s, enum learned_kind kind, uint64_t k
 {
     struct buf bytes = {0};
     plan_guard_label(s, memory, text, len);
-    (kind == LEARNED_PLAN_PINS ? plan_memory_encode_pin : plan_memory_encode)(memory, &bytes);
+    plan_memory_encode(memory, &bytes);
     learned_store_put(learning_store(s->node), kind, key, bytes.data, bytes.len,
                       env_wall_us(s->node->env));
     buf_done(&bytes);

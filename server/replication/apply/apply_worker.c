@@ -133,7 +133,7 @@ static int merge_copies(struct job_txn *t, struct apply_worker *w,
                         struct subscription_progress *progress, struct err *err)
 {
     uint64_t former_lsn = progress->lsn;
-    bool has_sources = true; /* A copy lacks its source before SUBSCRIPTION_HEALTH_LEVEL. */
+    bool has_sources = true; /* A copy in store format 9 lacks its source. */
     for (size_t i = 0; i < w->tables.count; i++) {
         const struct subscription_table *table = w->tables.entries[i].value;
         if (table->state == SUBSCRIPTION_COPIED && table->lsn < progress->lsn)

@@ -198,8 +198,6 @@ static int set_index_state(const struct catalog_row *row, struct err *err)
                        "index \"%s\" stays enabled because its table depends on it", x->name);
         return 0;
     }
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "disable an index", err))
-        return err->code;
     struct cat_object *copy = cat_object_copy(table);
     copy->relation->indexes[at].valid = false;
     copy->relation->indexes[at].retired |= sets_ready;
@@ -293,8 +291,6 @@ static int set_size(const struct catalog_row *row, struct err *err)
     double value = strtod(row->value, NULL);
     if (!isfinite(value))
         return refuse(row, "The size of a table must be finite.", err);
-    if (kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14, "set the size of a table", err))
-        return err->code;
     const struct cat_object *table = lock_object(row, KV_SHARE_UPDATE_EXCLUSIVE, err);
     if (!table)
         return err->code;

@@ -457,7 +457,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
 {
     int rc = old ? check_current(d, old, err) : 0;
     if (!rc && take_new)
-        rc = ddl_complete(d, old, take_new, err);
+        ddl_complete(d, old, take_new);
     if (!rc)
         rc = ddl_temp_check_change(d, old, take_new, err);
     if (!rc && take_new)
@@ -629,10 +629,6 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
     if (!t || !t->collation)
         return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                        type_name(type, d->arena));
-    if (collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
-                       ast_string_at(collation, n - 1), oid, err))
-        return err->code;
-    return collation_is_after_15(*oid) ? kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                                                        "use this collation", err)
-                                       : 0;
+    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
+                          ast_string_at(collation, n - 1), oid, err);
 }

@@ -387,11 +387,6 @@ int ddl_use_role(struct ddl *d, uint32_t oid, struct err *err)
     return rc;
 }
 
-int ddl_need_level(struct ddl *d, const char *what, struct err *err)
-{
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, what, err);
-}
-
 /* Gives the new object the ACL that results from ALTER DEFAULT PRIVILEGES for its owner, combining
  * the global defaults with those for its schema. */
 static int give_defaults(struct ddl *d, struct cat_object *new, struct err *err)

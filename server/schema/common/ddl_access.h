@@ -75,9 +75,6 @@ int ddl_act_as_owner(struct ddl *d, const struct cat_object *table, struct err *
 /* Locks the role `oid` so that it cannot be dropped until the transaction ends. Fails if it has
  * already been dropped. */
 int ddl_use_role(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
-/* Fails unless the cluster version supports stored privileges (KV_LEVEL_GRANTS). `what` names the
- * action in the error message. */
-int ddl_need_level(struct ddl *d, const char *what, struct err *err) MUST_CHECK;
 /* Changes the owner of `obj`, which must be locked, after checking that the current user may
  * transfer it to `owner`. A table's owned sequences change owner with it. */
 int ddl_change_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,

@@ -73,9 +73,7 @@ int ddl_builtin_lock(struct ddl *d, const struct func_info *func, const struct c
 {
     struct acl_subject subject;
     char name[ACL_NAME_BYTES];
-    if (describe_owned(d, func, &subject, err) ||
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "change a built-in function",
-                       err))
+    if (describe_owned(d, func, &subject, err))
         return err->code;
     const struct cat_object *extension = catalog_extension(d->view, func->oid);
     if (!extension)

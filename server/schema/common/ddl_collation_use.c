@@ -10,11 +10,11 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/older_results.h"
 #include "planner/catalog/relation_part.h"
 #include "planner/catalog/routine.h"
 #include "server/catalog/icu/icu_service.h"
-#include "storage/kv_cluster_version.h"
-#include "storage/tablet/store.h"
+#include "server/schema/common/ddl_complete.h"
 #include "types/func/func.h"
 #include "types/func/library_version.h"
 #include "types/type/collator_nested.h"
@@ -36,12 +36,6 @@ static bool is_sorted_row(struct ddl *d, const struct cat_index *index,
 {
     return index->form == INDEX_ORDERED &&
            collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
-}
-
-bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k)
-{
-    return index_may_use_grid(index, k) && d->s->node->store &&
-           store_level(d->s->node->store) >= INDEX_GRID_LEVEL;
 }
 
 struct library_search {
@@ -138,26 +132,12 @@ static bool search_index(struct library_search *search, const struct cat_object 
     return true;
 }
 
-/* Nodes of earlier cluster versions would drop the stamp. An index that cannot be searched keeps
- * the stamp that it has, which every writer still checks. */
+/* An index that cannot be searched keeps the stamp that it has, which every writer still checks. */
 static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
 {
     struct library_search search = {d};
-    struct store *store = d->s->node->store;
-    if (!store || store_level(store) < LIBRARY_STAMP_LEVEL || !search_index(&search, table, index))
-        return;
-
-    const char *own = library_stamp_make(search.found, table->arena);
-    index->keys->libraries = own;
-    if (!own || store_level(store) >= LIBRARY_DATA_LEVEL || table->namespace_oid == d->s->temp.oid)
-        return;
-
-    /* A node of the previous release may write with other data files, and leaves no note. */
-    const char *stamp = library_stamp_without_data(own, table->arena);
-    if (strcmp(stamp, own) == 0)
-        return;
-    stamp = library_stamp_add_note(stamp, LIBRARY_ANNOUNCED, own, table->arena);
-    index->keys->libraries = library_stamp_add_note(stamp, LIBRARY_ADMITTED, own, table->arena);
+    if (search_index(&search, table, index))
+        index->keys->libraries = library_stamp_make(search.found, table->arena);
 }
 
 int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,
@@ -175,13 +155,18 @@ int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,
 
 void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_index *index)
 {
-    if (index)
+    if (index) {
         stamp_libraries(d, table, index);
+        index->keys->results = ddl_may_have_older_writers(d, table) &&
+                                       (index->predicate || index_has_expressions(index))
+                                   ? RESULTS_UNEXAMINED
+                                   : RESULTS_CURRENT;
+    }
     for (uint32_t k = 0; index && k < index->n_keys; k++) {
         struct cat_key_part *key = &index->keys[k];
         char rules[COLLATOR_RULES_MAX];
         bool is_row = is_sorted_row(d, index, key);
-        key->sort_version = ddl_may_stamp_grid(d, index, k) ? INDEX_STAMP_GRID : 0;
+        key->sort_version = index_may_use_grid(index, k) ? INDEX_STAMP_GRID : 0;
         if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
             continue;
         collation_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, rules);
@@ -212,6 +197,7 @@ void ddl_keep_stamps(const struct cat_relation *from, struct cat_object *table)
     for (uint32_t i = 0; i < to->n_indexes; i++) {
         const char *libraries = from->indexes[i].keys->libraries;
         to->indexes[i].keys->libraries = libraries ? arena_strdup(table->arena, libraries) : NULL;
+        to->indexes[i].keys->results = from->indexes[i].keys->results;
         for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
             to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
     }
@@ -220,16 +206,13 @@ void ddl_keep_stamps(const struct cat_relation *from, struct cat_object *table)
 bool ddl_may_record_library(struct ddl *d, const char *name)
 {
     struct err err; /* A node that does not answer loads the library by itself. */
-    return store_level(d->s->node->store) >= ICU_LIBRARY_LEVEL &&
-           icu_service_load_everywhere(d->task, d->s->node, name, &err) !=
+    return icu_service_load_everywhere(d->task, d->s->node, name, &err) !=
                ERR_OBJECT_NOT_IN_PREREQUISITE_STATE &&
            icu_library_find(name);
 }
 
 const char *ddl_choose_library(struct ddl *d)
 {
-    if (store_level(d->s->node->store) < ICU_LIBRARY_LEVEL)
-        return NULL;
     const char *oldest = icu_need_choose_library(d->task, d->view->catalog, 0);
     const struct icu_library *other;
     if (ddl_may_record_library(d, oldest))
@@ -256,38 +239,6 @@ static int check_stamps(struct ddl *d, const struct cat_index *x, struct err *er
     return 0;
 }
 
-static bool is_recent(uint32_t collation)
-{
-    return collation >= CATALOG_OID_FIRST;
-}
-
-static bool names_icu(const char *bound)
-{
-    return bound && strstr(bound, "-x-icu\"");
-}
-
-static bool has_recent_column(const struct cat_column *c)
-{
-    return is_recent(c->collation) || names_icu(c->default_expr) || names_icu(c->generated_expr);
-}
-
-static bool has_recent(const struct cat_relation *r)
-{
-    bool any = names_icu(r->view_query);
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        any |= has_recent_column(&r->columns[i]);
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        any |= names_icu(r->constraints[i].check_expr);
-    for (uint32_t i = 0; i < r->partition_key.n; i++)
-        any |= names_icu(r->partition_key.items[i]);
-    for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
-        any |= names_icu(x->predicate);
-        for (uint32_t k = 0; k < x->n_keys; k++)
-            any |= is_recent(x->keys[k].collation) || names_icu(x->keys[k].expr);
-    }
-    return any;
-}
-
 /* Rejects a nondeterministic collation in an index that would need its equality but does not store
  * sort keys. Only sort keys reproduce that equality. A GIN, GiST or BRIN index on a string needs
  * none, because it serves only the operators that ignore collations, such as those of pg_trgm. */
@@ -303,10 +254,6 @@ static int check_nondeterministic_keys(struct ddl *d, const struct cat_index *x,
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "nondeterministic collations are not supported for an index like \"%s\"",
                            x->name);
-        if ((is_array || !is_ordered) &&
-            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                           "use a nondeterministic collation in this kind of index", err))
-            return err->code;
     }
     return 0;
 }
@@ -337,10 +284,7 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
 {
     const struct cat_relation *r = obj->relation;
     int rc = 0;
-    if (obj->class_oid == CLASS_COLLATION || (r && has_recent(r)) ||
-        (obj->type && has_recent_column(&obj->type->base)))
-        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store a collation", err);
-    for (uint32_t i = 0; !rc && r && i < r->n_indexes; i++)
+    for (uint32_t i = 0; r && i < r->n_indexes; i++)
         if (check_stamps(d, &r->indexes[i], err) ||
             check_nondeterministic_keys(d, &r->indexes[i], err))
             return err->code;

@@ -17,8 +17,6 @@ void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_in
  * before other transactions can see the index. */
 int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,
                             const struct cat_index *index, struct err *err) MUST_CHECK;
-/* Returns whether ddl_stamp_keys gives key part `k` the stamp INDEX_STAMP_GRID. */
-bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k);
 /* Copies the recorded versions (stamps) of the keys of `from` to the table, undoing ddl_stamp_keys.
  * Use it when the new physical tables receive the stored keys of `from` unchanged. */
 void ddl_keep_stamps(const struct cat_relation *from, struct cat_object *table);

@@ -4,10 +4,10 @@
 
 #include "server/schema/common/ddl_int.h"
 
-/* Names the NOT NULL constraints of `obj`. Before cluster version 13, it fails for constraints that
- * older nodes would misread, and removes the properties that they accept without storing. */
-MUST_CHECK int ddl_complete(struct ddl *d, const struct cat_object *old, struct cat_object *obj,
-                            struct err *err);
+/* Returns whether release 0.15 may write the table, with its own results (older_results.h). */
+bool ddl_may_have_older_writers(const struct ddl *d, const struct cat_object *table);
+/* Names the NOT NULL constraints of `obj`, and notes whether its rows may get older results. */
+void ddl_complete(const struct ddl *d, const struct cat_object *old, struct cat_object *obj);
 /* Marks the keys that the partition `obj` has received from its parent since `old`, which may be
  * NULL. pg_constraint.connoinherit tells them from the partition's own keys. */
 void ddl_complete_copied_keys(const struct ddl *d, const struct cat_object *old,

@@ -99,8 +99,7 @@ static int check_referenced(struct ddl *d, const struct cat_object *old,
                     err, "changing the type of a referenced key column of a partitioned table");
         }
     }
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "reference a partitioned table",
-                          err);
+    return 0;
 }
 
 static bool has_rows_and_tables(const struct cat_trigger *t)
@@ -111,9 +110,6 @@ static bool has_rows_and_tables(const struct cat_trigger *t)
 static int check_trigger(struct ddl *d, const struct cat_object *table, const struct cat_trigger *t,
                          struct err *err)
 {
-    if (is_partitioned(table) && !(t->type & TRIGGER_ROW))
-        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS,
-                              "create a statement trigger on a partitioned table", err);
     if (!has_rows_and_tables(t) ||
         !(is_partitioned(table) || is_partition(table) || inherit_is_child(table)))
         return 0;
@@ -167,9 +163,7 @@ int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struc
     if (!is_partitioned(new))
         return 0;
     const struct cat_relation *r = new->relation;
-    int rc = is_partitioned(old) ? check_key_columns(old, new, err)
-                                 : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                                                  "create a partitioned table", err);
+    int rc = is_partitioned(old) ? check_key_columns(old, new, err) : 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         if (r->constraints[i].no_inherit)
             rc = err_set(err, ERR_INVALID_TABLE_DEFINITION,

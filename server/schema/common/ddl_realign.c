@@ -2,7 +2,7 @@
 #include "server/schema/common/ddl_realign.h"
 
 #include "base/hashmap.h"
-#include "planner/bind/realign.h"
+#include "planner/bind/stored/realign.h"
 
 /* The meaning stays the same, so the change needs no privileges. */
 static int put_adjusted(struct ddl *d, const struct cat_object *user, struct cat_object *take_copy,

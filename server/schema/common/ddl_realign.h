@@ -1,4 +1,4 @@
-/* ddl_realign.h: stores the definitions that planner/bind/realign.h adjusts. */
+/* ddl_realign.h: stores the definitions that planner/bind/stored/realign.h adjusts. */
 #ifndef CAIRN_SERVER_SCHEMA_COMMON_DDL_REALIGN_H
 #define CAIRN_SERVER_SCHEMA_COMMON_DDL_REALIGN_H
 

@@ -11,23 +11,15 @@
 #include "server/session/session_role.h"
 #include "storage/kv_cluster_version.h"
 
-/* Returns the first cluster version that can store objects of the same kind as `obj`. */
-static uint32_t find_first_version(const struct cat_object *obj)
+static int check_class_version(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
-    const struct cat_relation *r = obj->relation;
     const struct object_class *class = object_class_find(obj->class_oid);
-    if (r && (r->kind == 'c' || (r->schema && r->view_query)))
-        return KV_LEVEL_OBJECTS;
-    return class ? class->version : 0;
-}
-
-static int check_level(struct ddl *d, const struct cat_object *obj, uint32_t version,
-                       struct err *err)
-{
-    const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
-    if (bug_if(!version, err))
+    if (bug_if(!class, err))
         return err->code;
-    return version == 1 ? 0 : kv_level_known(d->task, d->s->node->kv, version, what, err);
+    if (class->version <= CLUSTER_VERSION_OLDEST)
+        return 0;
+    return kv_level_known(d->task, d->s->node->kv, class->version,
+                          arena_printf(d->arena, "store \"%s\"", obj->name), err);
 }
 
 static int use_object(struct ddl *d, const struct cat_object *user, const struct cat_use *use,
@@ -35,9 +27,9 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
 {
     const struct cat_object *extension = catalog_extension(d->view, use->oid);
     uint32_t oid = extension ? extension->oid : use->oid;
-    int rc = type_is_user(use->named) ? check_level(d, user, KV_LEVEL_OBJECTS, err) : 0;
+    int rc = 0;
     /* Released versions check USAGE only for the types of columns and parameters. */
-    if (!rc && d->view->pg_version >= PG_18 && !use->is_constant && type_is_user(use->named))
+    if (d->view->pg_version >= PG_18 && !use->is_constant && type_is_user(use->named))
         rc = session_need(d->s, ACL_OF_TYPE, use->named, ACL_USAGE, err);
     if (!rc)
         rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
@@ -165,7 +157,7 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
               struct err *err)
 {
     struct cat_use *had = NULL, *has;
-    int rc = check_level(d, new, find_first_version(new), err);
+    int rc = check_class_version(d, new, err);
     if (!rc)
         rc = ddl_version_check(d, new, err);
     if (!rc)

@@ -34,9 +34,7 @@ static bool is_built_in(uint32_t oid)
 
 static void use_type(struct search *s, uint32_t oid)
 {
-    if ((oid & USER_TYPE_ROW) && is_built_in(user_type_object(oid)))
-        bind_version_raise(&s->newest, KV_LEVEL_OPERATIONS, "the row type of", "a system catalog");
-    else if (is_built_in(oid))
+    if (!(oid & USER_TYPE_ROW) && is_built_in(oid))
         bind_version_raise(&s->newest, builtin_version(BUILTIN_TYPE, oid), "type",
                            type_name(oid, s->arena));
     const struct cat_object *table =

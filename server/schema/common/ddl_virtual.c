@@ -71,9 +71,7 @@ int ddl_virtual_check(struct ddl *d, const struct cat_object *table, struct err 
         if (use)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "%s on virtual generated columns are not supported", use);
-        if (check_definition(d, table, &r->columns[i], err) ||
-            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                           "create a virtual generated column", err))
+        if (check_definition(d, table, &r->columns[i], err))
             return err->code;
     }
     return 0;

@@ -38,9 +38,7 @@ int ddl_alter_depends(struct ddl *d, const struct ast_alter_depends_stmt *stmt, 
 {
     const struct cat_object *obj = NULL;
     uint32_t at = 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                       "store a dependency on an extension", err) ||
-        lock_extension(d, stmt->extension, err) || find_dependent(d, stmt, &obj, &at, err))
+    if (lock_extension(d, stmt->extension, err) || find_dependent(d, stmt, &obj, &at, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(obj);
     uint32_t oid = stmt->kind == AST_OBJ_INDEX ? copy->relation->indexes[at].oid : copy->oid;

@@ -198,13 +198,10 @@ static int find_path(struct ddl *d, const struct request *r, const char *from,
 
 /* ---- CREATE EXTENSION ---- */
 
-/* Fails if a function of `x` would hide a user's function in the schema. The extensions of cluster
- * version 13 and earlier were released without this check, and scripts may rely on that. */
+/* Fails if a function of `x` would hide a user's function in the schema. */
 static int check_functions_free(struct ddl *d, const struct extension *x, uint32_t namespace_oid,
                                 struct err *err)
 {
-    if (builtin_version(BUILTIN_EXTENSION, x->number) <= KV_LEVEL_LIVE_DATA)
-        return 0;
     for (uint32_t oid = x->number; oid <= x->last_oid; oid++) {
         const struct func_info *f = func_info(oid);
         const struct cat_object *own;
@@ -237,13 +234,12 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
     if (check_functions_free(d, x, namespace_oid, err) || ddl_oid(d, &oid, err))
         return err->code;
     struct cat_object *obj = make_extension(d, oid, namespace_oid, x->name, x->comment);
-    const struct store *store = d->s->node->store;
-    /* All nodes must show the same OIDs, and version 15 keeps those of released extensions. */
-    if ((!store || store_level(store) >= KV_LEVEL_LIVE_DATA) &&
-        (d->view->pg_version >= PG_18 ||
-         builtin_version(BUILTIN_EXTENSION, x->number) >= KV_LEVEL_LIVE_DATA))
+    /* Version 15 keeps the low OIDs that the arrays of the first extensions have always had. */
+    enum { FIRST_WITH_HIGH_ARRAYS = 13 };
+    if (d->view->pg_version >= PG_18 ||
+        builtin_version(BUILTIN_EXTENSION, x->number) >= FIRST_WITH_HIGH_ARRAYS)
         public_type_raise_arrays(obj);
-    public_type_set_high(obj, !store || store_level(store) >= CATALOG_CONVENTIONS_LEVEL);
+    public_type_set_high(obj, true);
     if (ddl_put(d, NULL, obj, err))
         return err->code;
     struct extension_script script = {x->name, NULL, x->version, oid, namespace_oid};

@@ -23,10 +23,7 @@ static int check_may_install(struct ddl *d, const char *name, struct err *err)
     bool is_bundled = extension_is_bundled(name) && !extension_file_is_installed(d->view, name);
     if (extension_is_built_in(d->view, name) || is_bundled)
         return err_set(err, ERR_RESERVED_NAME, "extension \"%s\" is built in", name);
-    if (extension_control_check_name(name, err))
-        return err->code;
-    return kv_level_known(d->task, d->s->node->kv, object_class_find(CLASS_EXTENSION_FILE)->version,
-                          "install an extension", err);
+    return extension_control_check_name(name, err);
 }
 
 static int change_files(struct ddl *d, bool is_install, const struct datum *args, struct err *err)

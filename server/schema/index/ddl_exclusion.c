@@ -40,12 +40,6 @@ static int set_operator(struct ddl *d, struct cat_index *x, uint32_t k, const st
     return 0;
 }
 
-static int check_level(struct ddl *d, struct err *err)
-{
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add this kind of constraint",
-                          err);
-}
-
 int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                         struct cat_index **out, struct err *err)
 {
@@ -74,7 +68,7 @@ int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct as
         const struct ast_list *pair = ast_to(node_list, c->exclusions->items[k])->items;
         rc = set_operator(d, *out, k, ast_to(node_list, pair->items[1])->items, err);
     }
-    return rc ? rc : check_level(d, err);
+    return rc;
 }
 
 int ddl_defer_key(struct ddl *d, struct cat_index *x, struct err *err)
@@ -84,7 +78,7 @@ int ddl_defer_key(struct ddl *d, struct cat_index *x, struct err *err)
     x->unique = false;
     for (uint32_t k = 0; k < x->n_keys && !rc; k++)
         rc = set_operator(d, x, k, equals, err);
-    return rc ? rc : check_level(d, err);
+    return rc;
 }
 
 int ddl_retype_operators(struct ddl *d, struct cat_index *x, struct err *err)

@@ -78,15 +78,6 @@ const char *ddl_name_index(struct ddl *d, const struct cat_object *table, const 
     return ddl_choose_name(d, table->namespace_oid, table->name, joined, label, table);
 }
 
-/* An older node would write rows without their entries, or read the index as if it had all. */
-static int check_level(struct ddl *d, const struct cat_index *x, struct err *err)
-{
-    if (!x->method && !x->predicate && !index_has_expressions(x))
-        return 0;
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "create this kind of index",
-                          err);
-}
-
 int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_index_stmt *stmt,
                     const char *label, struct cat_index **out, struct err *err)
 {
@@ -110,8 +101,6 @@ int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_in
         rc = add_includes(table, x, stmt->including, err);
     if (!rc)
         rc = ddl_index_set_options(d, table, x, stmt->options, false, err);
-    if (!rc)
-        rc = check_level(d, x, err);
     if (rc || (rc = ddl_index_set_form(x, err)))
         return rc;
     x->name =

@@ -7,13 +7,11 @@
 #include "server/schema/index/ddl_index.h"
 #include "storage/tablet/store.h"
 
-/* The target is kept for dumps. Cluster versions before 13 store nothing. */
+/* The target is kept for dumps. */
 static void store_target(struct ddl *d, struct cat_object *table, struct cat_index *x,
                          uint32_t column, int64_t target)
 {
     enum { TARGET_MAX = 10000 };
-    if (d->s->node->store && store_level(d->s->node->store) < KV_LEVEL_LIVE_DATA)
-        return;
     const char *name = arena_printf(d->arena, SCOPE_STATISTICS "%u", column);
     const char *value =
         arena_printf(d->arena, "%d", target < TARGET_MAX ? (int)target : TARGET_MAX);

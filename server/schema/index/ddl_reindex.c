@@ -133,11 +133,11 @@ static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool con
     enum key_stamp stamp = ddl_compare_stamps(d->view, x);
     if (concurrently)
         return x->valid && (stamp >= KEY_STAMP_EARLIER ||
-                            library_stamp_fit(x->keys->libraries, d->arena) != LIBRARY_FIT_CURRENT);
+                            index_library_fit(x, d->arena) != LIBRARY_FIT_CURRENT);
     if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
     for (uint32_t k = 0; k < x->n_keys; k++)
-        if (!x->keys[k].sort_version && ddl_may_stamp_grid(d, x, k))
+        if (!x->keys[k].sort_version && index_may_use_grid(x, k))
             return true;
     return !x->valid || x->predicate || index_has_expressions(x) || stamp != KEY_STAMP_CURRENT;
 }

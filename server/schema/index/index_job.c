@@ -5,7 +5,7 @@
 
 bool index_job_is_possible(const struct ddl *d, const struct cat_object *table)
 {
-    return job_is_available(d->s->node) && !temp_is_own(d->view, table->oid);
+    return !temp_is_own(d->view, table->oid);
 }
 
 static int create_job(struct ddl *d, enum index_job_kind kind, uint32_t table_oid,

@@ -238,8 +238,7 @@ static int mark_orphans_local(struct ddl *d, const struct cat_object *table,
 int ddl_inherit_link(struct ddl *d, uint32_t parent_oid, uint32_t oid, bool is_new, struct err *err)
 {
     const struct cat_object *parent = now(d, parent_oid), *table = now(d, oid);
-    if (check_place(d, parent, table, err) || check_shape(d->view, parent, table, is_new, err) ||
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "inherit from a table", err))
+    if (check_place(d, parent, table, err) || check_shape(d->view, parent, table, is_new, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(table);
     struct cat_relation *r = copy->relation;

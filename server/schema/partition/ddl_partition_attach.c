@@ -235,7 +235,7 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
     copy->relation->partition_bound = bound;
     copy->relation->had_heirs = false;
     copy->parent_oid = parent_oid;
-    if (is_new && !d->po.has_older_nodes)
+    if (is_new)
         ddl_complete_copied_keys(d, NULL, copy);
     for (struct cat_column *c = NULL; !is_new && (c = not_null_next(copy, c));)
         c->null_constraint.inherited = not_null_count_parents(d->view, copy, c) > 0;

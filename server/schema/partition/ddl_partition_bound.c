@@ -63,8 +63,7 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
     if (collation_is_nondeterministic(d->view, e->collation))
         return session_unsupported(
             err, "hash partitioning by an array with a nondeterministic collation");
-    return kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14,
-                          "partition by the hash of this type", err);
+    return 0;
 }
 
 /* Returns whether `names` is an operator class that behaves like the default one for `type`, such
@@ -100,7 +99,7 @@ static bool needs_default_collation(const struct ddl *d, const struct expr *e)
     struct database_locale locale = database_locale_of(d->view);
     return e->op != EXPR_COLUMN && type_info(e->type)->collation == COLLATION_C &&
            e->collation == COLLATION_DEFAULT && e->derivation == COLLATE_IMPLICIT &&
-           locale.c_letters && locale.rules.order;
+           locale.rules.order;
 }
 
 static int read_part(struct ddl *d, struct cat_object *table, enum partition_kind kind,

@@ -143,8 +143,7 @@ int ddl_partition_detach(struct ddl *d, const struct cat_object *parent,
     const struct cat_object *table;
     bool finalizes = cmd->kind == AST_AT_DETACH_FINALIZE;
     /* A default partition would take over the keys while older plans still route them here. */
-    bool hides = what->concurrent && object_users_are_known(d->s->node) &&
-                 !partition_default(d->view, parent);
+    bool hides = what->concurrent && !partition_default(d->view, parent);
     bool is_exclusive = !hides && !finalizes;
     if ((is_exclusive && ddl_lock_object(d, parent->oid, KV_ACCESS_EXCLUSIVE, err)) ||
         ddl_find(d, what->relation, "rf",

@@ -21,8 +21,6 @@ static int find_type(struct ddl *d, const struct ast_type_name *name, const stru
     if (!*out || !(*out)->relation || (*out)->relation->kind != 'c' || name->array_bounds)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "type %s is not a composite type",
                        ast_string_at(name->names, ast_count(name->names) - 1));
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a typed table", err))
-        return err->code;
     return ddl_find_for(d, ddl_partition_name(d, *out), "c", KV_SHARE, false, ACL_USAGE, out, err);
 }
 

@@ -101,9 +101,6 @@ static int read_privileges(struct grant *g, struct err *err)
         }
         g->privileges |= named->columns ? 0 : privilege;
     }
-    if ((g->privileges & ACL_MAINTAIN) && (stmt->is_grant || stmt->privileges))
-        return kv_level_known(g->d->task, g->d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                              "grant or revoke MAINTAIN", err);
     return 0;
 }
 
@@ -323,8 +320,6 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
     struct ddl *d = g->d;
     const struct cat_object *old = subject->lists;
     char name[ACL_NAME_BYTES];
-    if (ddl_need_level(d, "store privileges", err))
-        return err->code;
     acl_holder_name(subject, name);
     struct cat_object *copy =
         old ? cat_object_copy(old)
@@ -565,12 +560,7 @@ static int change_defaults(const struct grant *g, uint32_t role, uint32_t schema
         return err_set(err, ERR_INVALID_GRANT_OPERATION,
                        "cannot use IN SCHEMA clause when using GRANT/REVOKE ON %sS",
                        ast_object_kind_name(g->stmt->kind));
-    if (g->kind == ACL_OF_LARGE_OBJECT &&
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                       "store default privileges on large objects", err))
-        return err->code;
-    if (ddl_need_level(d, "store default privileges", err) ||
-        (schema && ddl_lock_object(d, schema, KV_ACCESS_SHARE, err)))
+    if (schema && ddl_lock_object(d, schema, KV_ACCESS_SHARE, err))
         return err->code;
     acl_default_name(role, g->kind, name);
     const struct cat_object *old = catalog_view_named(d->view, CLASS_DEFAULT_ACL, schema, name);

@@ -84,11 +84,7 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
     }
 
     uint32_t oid = obj->oid;
-    int rc = 0;
-    if (owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)
-        rc = ddl_need_level(d, "transfer ownership to a predefined role", err);
-    if (!rc)
-        rc = put_owner(d, obj, owner, err);
+    int rc = put_owner(d, obj, owner, err);
     for (uint64_t at = 0; !rc && (part = catalog_view_next_dependant(d->view, oid, &at));) {
         bool is_linked =
             part->relation

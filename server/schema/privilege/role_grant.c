@@ -90,8 +90,6 @@ static int authorize(struct ddl *d, struct membership_change *c, struct err *err
     if (c->grants && c->role == ROLE_DATABASE_OWNER)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "role \"pg_database_owner\" cannot have explicit members");
-    if (c->grants && role_predefined_is_after_15(c->role))
-        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "grant this role", err);
     return 0;
 }
 
@@ -382,17 +380,9 @@ static bool change_grants(struct ddl *d, struct cat_object *member,
 static int check_tracked_grant(struct ddl *d, const struct membership_change *c, uint32_t member,
                                struct err *err)
 {
-    if (ddl_use_role(d, c->grantor, err) ||
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                       "grant a role as PostgreSQL 18 does", err))
+    if (ddl_use_role(d, c->grantor, err))
         return err->code;
     return c->admin == OPTION_ON ? check_not_granted_back(d, c, member, err) : 0;
-}
-
-static int need_option_level(struct ddl *d, struct err *err)
-{
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                          "set the INHERIT or SET option of a membership", err);
 }
 
 static int change_member(struct ddl *d, const struct membership_change *c, uint32_t oid,
@@ -414,8 +404,7 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
         cat_object_unref(copy);
         return 0;
     }
-    int rc = is_from_dump ? need_option_level(d, err) : ddl_need_level(d, "grant a role", err);
-    if (ddl_put_unless(rc, d, member, copy, err))
+    if (ddl_put(d, member, copy, err))
         return err->code;
     if (!ddl_tracks_grantors(d) || !was_admin || role_holds_admin(d->view, oid, c->role))
         return 0;
@@ -452,7 +441,7 @@ static int read_membership_options(struct ddl *d, const struct ast_list *options
             return err_set(err, ERR_SYNTAX_ERROR, "unrecognized role option \"%s\"", e->name);
         *option = ast_to(a_const, e->arg)->ival ? OPTION_ON : OPTION_OFF;
     }
-    return c->inherit || c->set == OPTION_OFF ? need_option_level(d, err) : 0;
+    return 0;
 }
 
 int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct err *err)

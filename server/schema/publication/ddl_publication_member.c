@@ -2,7 +2,7 @@
 #include "server/schema/publication/ddl_publication_member.h"
 
 #include "base/hashmap.h"
-#include "planner/bind/bind_row_filter.h"
+#include "planner/bind/stored/bind_row_filter.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"

@@ -9,7 +9,7 @@
  *     object := an encoded catalog object (sized)
  *     oids   := varint n, u32 x n
  *
- * In version 3, which needs REWRITE_BOUND_LEVEL, the values are bound text.
+ * In version 3, the values are bound text.
  */
 #include <string.h>
 

@@ -121,7 +121,7 @@ static int link_back(struct ddl *d, uint32_t oid, const char *kind, struct err *
 int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *attributes,
                            struct err *err)
 {
-    for (uint32_t i = 0; !d->po.has_older_nodes && i < ast_count(attributes); i++) {
+    for (uint32_t i = 0; i < ast_count(attributes); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, attributes->items[i]);
         const struct cat_object *old = catalog_view_object(d->view, oid);
         bool is_binary = old->function->n_params == 2, is_test = old->function->result == TYPE_BOOL;
@@ -203,8 +203,6 @@ int ddl_operator_alter(struct ddl *d, const struct cat_object *oper,
     for (uint32_t i = 0; i < ast_count(attributes); i++)
         if (check_hint(oper, attributes, ast_to(def_elem, attributes->items[i]), err))
             return err->code;
-    if (type_env_check_upgraded(d->po.env, "ALTER OPERATOR ... SET", err))
-        return err->code;
     return ddl_operator_set_hints(d, oper->oid, attributes, err);
 }
 

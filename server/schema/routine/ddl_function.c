@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
-#include "planner/bind/bound_body.h"
+#include "planner/bind/stored/bound_body.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/role.h"
@@ -265,8 +265,7 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     const char *library = as ? ast_string_at(ast_to(node_list, as)->items, 0) : "";
     if (has_language(stmt, "c") || has_language(stmt, "internal")) {
         const char *native = name[0] == 'c' ? routine_native_find_library(library) : NULL;
-        uint32_t version =
-            native ? extension_bundled_version(strchr(native, '/') + 1) : KV_LEVEL_LIVE_DATA;
+        uint32_t version = native ? extension_bundled_version(strchr(native, '/') + 1) : 0;
         f->language = native ? LANGUAGE_NATIVE : LANGUAGE_SQL;
         f->cost = 1;
         if (!role_is_superuser(d->view, d->s->role_oid))
@@ -381,8 +380,6 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
     int rc = print_sql_body(d, stmt->sql_body, &text, err);
     f->sql_body = true;
     f->source = arena_strdup(routine->arena, buf_text(&text));
-    if (d->po.has_older_nodes)
-        ddl_function_keep_path(d, routine);
     buf_done(&text);
     return rc;
 }
@@ -496,17 +493,6 @@ static int read_all(struct ddl *d, const struct ast_create_function_stmt *stmt,
     return read_body(d, stmt, routine, err);
 }
 
-/* Decides has_full_types for `f`, which replaces `old` unless that is NULL. All nodes must evaluate
- * a routine alike, and running the same CREATE OR REPLACE again must not invalidate an index. */
-static bool gets_full_types(const struct ddl *d, const struct cat_function *f,
-                            const struct cat_object *old)
-{
-    struct store *store = d->s->node->store;
-    if (old && f->kind == 'f' && f->result != TYPE_TRIGGER)
-        return old->function->has_full_types;
-    return !store || store_level(store) >= KV_LEVEL_LIVE_DATA;
-}
-
 static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
                   struct cat_object *routine, const struct cat_object **old, struct err *err)
 {
@@ -522,7 +508,6 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
     if (ddl_namespace_for(d, &place, &routine->namespace_oid, err) ||
         read_all(d, stmt, routine, err) || find_replaced(d, routine, stmt->replace, old, err))
         return err->code;
-    f->has_full_types = gets_full_types(d, f, *old);
     if (!*old)
         return ddl_oid_in(d, routine->namespace_oid, &routine->oid, err);
     routine->oid = (*old)->oid;
@@ -602,7 +587,7 @@ int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *st
         !session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) ||
         strcmp(checks, "off") != 0;
     const char *reason = NULL;
-    if (stmt->sql_body && !d->po.has_older_nodes && store_body(d, oid, is_checked, &reason, err))
+    if (stmt->sql_body && store_body(d, oid, is_checked, &reason, err))
         return err->code;
     /* Check the body only after the routine is stored, because it may call itself. */
     if (is_checked && d->s->above->check_routine(d->task, d->s, catalog_view_object(d->view, oid),

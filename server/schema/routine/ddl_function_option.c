@@ -32,12 +32,10 @@ static void put_setting(struct cat_object *routine, const char *name, const char
 }
 
 /* Whether the caller may take the role is checked when the routine is called. */
-static int check_role(struct ddl *d, const char *name, struct err *err)
+static void check_role(struct ddl *d, const char *name)
 {
     if (strcmp(name, "none") != 0 && !catalog_view_named(d->view, CLASS_ROLE, 0, name))
         session_notice(d->s, "NOTICE", ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
-    return kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14, "set the role of a routine",
-                          err);
 }
 
 static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
@@ -60,7 +58,8 @@ static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
             err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"", name);
     if (!rc && strcasecmp(name, "role") == 0) {
         name = "role";
-        rc = sets ? check_role(d, buf_text(&value), err) : 0;
+        if (sets)
+            check_role(d, buf_text(&value));
     } else if (!rc && sets)
         rc = session_settings_with(s->settings, s->settings_start, name, buf_text(&value),
                                    session_zones(s), &tried, err);

@@ -32,7 +32,7 @@ int ddl_aggregate_operator_body(struct ddl *d, const struct ast_create_function_
 int ddl_operator_alter(struct ddl *d, const struct cat_object *oper,
                        const struct ast_list *attributes, struct err *err) MUST_CHECK;
 /* Records the COMMUTATOR, NEGATOR, HASHES and MERGES among `attributes` in the operator `oid`,
- * which is stored and locked. They have no effect, and are not kept below cluster version 13. */
+ * which is stored and locked. They have no effect. */
 int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *attributes,
                            struct err *err) MUST_CHECK;
 

@@ -37,9 +37,7 @@ int copy_yield_check(struct ddl *d, uint32_t table_oid, struct err *err)
     /* The node could not hand over the table's groups until this transaction ends. */
     uint32_t draining = copy_yield_draining_node(node);
     if (draining)
-        return err_set(err,
-                       job_is_available(node) ? ERR_SERIALIZATION_FAILURE
-                                              : ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "node %u is transferring its leaderships to other nodes", draining);
     return 0;
 }

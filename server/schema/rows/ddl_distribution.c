@@ -57,9 +57,7 @@ static int set_column(struct ddl *d, struct cat_object *table, const struct ast_
         distribution_leave_family(r);
     r->distribution_column = column->attnum;
     r->distribution_inferred = d->s->is_background;
-    if (ddl_check_distribution(d, table, err))
-        return err->code;
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_ROUND_TRIPS, "co-locate tables", err);
+    return ddl_check_distribution(d, table, err);
 }
 
 /* ---- colocate_with ---- */
@@ -227,35 +225,63 @@ static int set_groups(struct ddl *d, struct cat_object *table, const struct ast_
     return 0;
 }
 
+/* The founder of a family has a declared distribution, and follows no other table. */
+static bool is_family_founder(const struct cat_relation *r)
+{
+    return distribution_is_declared(r) && !r->colocated_with;
+}
+
+static int reset_distribution(struct ddl *d, struct cat_object *table,
+                              const struct ast_list *options, struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    bool is_founder = is_family_founder(r);
+    if (ddl_find_option(options, "tablets"))
+        ddl_set_striped(table, false);
+    if (ddl_find_option(options, "distribute_by"))
+        distribution_leave_family(r);
+    if (!ddl_find_option(options, "colocate_with"))
+        return 0;
+
+    /* An inferred family does not come from the option, so it stays. */
+    if (!r->distribution_inferred)
+        r->colocated_with = 0;
+    return is_founder ? 0 : avoid_old_label(d, table, err);
+}
+
 int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct ast_list *options,
                          bool reset, struct err *err)
 {
+    if (reset)
+        return reset_distribution(d, table, options, err);
+
     struct cat_relation *r = table->relation;
     const struct ast_def_elem *by = ddl_find_option(options, "distribute_by"),
                               *with = ddl_find_option(options, "colocate_with"),
-                              *tablets = ddl_find_option(options, "tablets");
-    bool is_founder = distribution_is_declared(r) && !r->colocated_with;
-    if (tablets || (by && !reset))
+                              *tablets = ddl_find_option(options, "tablets"),
+                              *groups = ddl_find_option(options, "tablet_groups");
+    bool is_founder = is_family_founder(r), has_own_column = by && !with;
+
+    /* What the user declares replaces what Cairn has chosen. */
+    if (tablets || by)
         ddl_set_striped(table, false);
-    if (reset) {
-        if (by)
-            distribution_leave_family(r);
-        if (with && !r->distribution_inferred)
-            r->colocated_with = 0;
-        return with && !is_founder ? avoid_old_label(d, table, err) : 0;
-    }
     if (tablets && r->distribution_inferred)
         distribution_leave_family(r);
-    if ((by && set_column(d, table, by, err)) || (with && join_family(d, table, with, err)))
+
+    if (by && set_column(d, table, by, err))
         return err->code;
-    if (by && !with && !is_founder && avoid_old_label(d, table, err))
+    if (with && join_family(d, table, with, err))
         return err->code;
-    if (ddl_find_option(options, "tablet_groups"))
-        return set_groups(d, table, ddl_find_option(options, "tablet_groups"), err);
+    if (has_own_column && !is_founder && avoid_old_label(d, table, err))
+        return err->code;
+    if (groups)
+        return set_groups(d, table, groups, err);
+
+    /* A member of a family takes its tablets from the root. */
     const struct cat_object *root = distribution_model(d->view, table);
     if (root == table)
         return tablets ? ddl_add_groups_for(d, table, err) : 0;
-    if (by && !with && check_type(d, table, root, err))
+    if (has_own_column && check_type(d, table, root, err))
         return err->code;
     return drop_tablets_option(table, root, tablets != NULL, err);
 }

@@ -1,7 +1,7 @@
 /* ddl_distribution.h: the table options distribute_by and colocate_with (distribution.h).
  *
  * The node's own sessions also have the option tablet_groups, which lists the Raft group of each
- * new tablet, separated by spaces. It is not stored, and it needs WORKLOAD_LEVEL.
+ * new tablet, separated by spaces. It is not stored.
  */
 #ifndef CAIRN_SERVER_SCHEMA_ROWS_DDL_DISTRIBUTION_H
 #define CAIRN_SERVER_SCHEMA_ROWS_DDL_DISTRIBUTION_H

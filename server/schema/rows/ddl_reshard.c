@@ -7,8 +7,8 @@
  *    request.
  * 3. With that lock, it copies the last round. The old physical tables are dropped at commit.
  *
- * Indexes of every kind are copied entry by entry, like the table. This file copies within one
- * transaction, and reshard_copy.c does so for a job.
+  * Indexes of every kind are copied entry by entry, like the table. The copy is a job, which
+ * reshard_copy.c runs. A statement that cannot be a job rewrites the table under its lock (T11).
  */
 #include "server/schema/rows/ddl_reshard.h"
 
@@ -23,15 +23,12 @@
 #include "planner/catalog/declared_size.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
-#include "server/monitor/progress.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/common/ddl_int.h"
-#include "server/schema/rows/copy_yield.h"
 #include "server/schema/rows/ddl_distribution.h"
 #include "server/schema/rows/reshard_copy.h"
 #include "storage/kv_availability.h"
-#include "storage/kv_cluster_version.h"
 #include "storage/kv_range.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_schema.h"
@@ -194,8 +191,7 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
         .overload = f->overload,
         .is_cold = !f->is_used,
         .has_ranges = ddl_tablets_requested(r) ? has_moved(node, r) : f->has_ranges,
-        .needs_hash = f->needs_hash || distribution_is_declared(r) ||
-                      store_level(node->store) < KV_RANGE_LEVEL,
+        .needs_hash = f->needs_hash || distribution_is_declared(r),
         .size_max = ddl_tablet_bytes_max(node),
         .n_groups = store_tablespace_groups(node->store, r->tablespace, NULL),
         .n_nodes = ddl_count_nodes(node->store, r->tablespace),
@@ -418,15 +414,11 @@ static uint32_t choose_emptiest_groups(const struct choice *c, uint32_t n_tablet
 
 static uint32_t choose_first_group(const struct choice *c, uint32_t n_tablets)
 {
-    uint32_t level = store_level(c->d->s->node->store);
     /* Tables with the same `tablets` option share their groups, so that equal keys meet. */
-    if (level >= KV_LEVEL_SCALE_OUT && n_tablets > 1 && n_tablets < c->count &&
-        !ddl_tablets_requested(c->table->relation))
+    if (n_tablets > 1 && n_tablets < c->count && !ddl_tablets_requested(c->table->relation))
         return choose_emptiest_groups(c, n_tablets);
-    uint32_t group = level >= WORKLOAD_LEVEL && n_tablets == 1 ? find_schema_group(c) : NO_GROUP;
-    if (group != NO_GROUP)
-        return group;
-    return level >= KV_LEVEL_RESHARD ? choose_group(c) : 0;
+    uint32_t group = n_tablets == 1 ? find_schema_group(c) : NO_GROUP;
+    return group != NO_GROUP ? group : choose_group(c);
 }
 
 int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err *err)
@@ -434,8 +426,7 @@ int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err
     struct sql_node *node = d->s->node;
     /* A SERIALIZABLE transaction would fail in a group that is newer than its snapshot (V7). */
     if (!node->placement_controller || d->s->is_background ||
-        d->s->txn.isolation == KV_SERIALIZABLE || table->namespace_oid == d->s->temp.oid ||
-        store_level(node->store) < WORKLOAD_LEVEL)
+        d->s->txn.isolation == KV_SERIALIZABLE || table->namespace_oid == d->s->temp.oid)
         return 0;
     uint32_t tablespace = table->relation->tablespace;
     uint32_t node_count = ddl_count_nodes(node->store, tablespace);
@@ -538,117 +529,6 @@ static bool may_copy(struct ddl *d, const struct cat_object *table)
               is_same_layout(r->indexes[i].schema,
                              phys_schema(r, &r->indexes[i], 0, 0, 1, 1, d->arena));
     return may;
-}
-
-/* ---- copying ---- */
-
-struct resharding {
-    struct ddl *d;
-    const struct cat_object *table;
-    struct kv_copy *copies; /* The copy of the table, followed by those of its secondary indexes. */
-    uint32_t n_copies;
-    struct online_copy driver;
-    /* The time at which the last throttling pause ended. Background resharding is throttled only in
-     * its first pass over the table, so this is 0 in later passes. */
-    mono_ns rested_at;
-};
-
-/* Throttles background resharding so that it works only half of the time during its first pass over
- * the table. */
-static int pace_background_work(struct task *task, void *arg, struct err *err)
-{
-    struct resharding *p = arg;
-    mono_ns now = env_mono_ns(task->env);
-    if (p->driver.is_locked)
-        return 0;
-    if (copy_yield_check(p->d, p->table->oid, err)) {
-        /* This work has no checkpoints, so a job that resumed could repeat it forever. */
-        if (err->code == ERR_LOCK_NOT_AVAILABLE)
-            err->code = ERR_OBJECT_IN_USE;
-        return err->code;
-    }
-    if (!p->rested_at)
-        return 0;
-    uint64_t worked_ns = now - p->rested_at;
-    int rc = task_sleep(task, worked_ns < REST_MS_MAX * MS ? worked_ns : REST_MS_MAX * MS, err);
-    p->rested_at = env_mono_ns(task->env);
-    return rc;
-}
-
-/* Locks the table's catalog row again if the leader of the system group has changed, provided that
- * the transaction can have no other lock there. ddl_put notices if the row changed meanwhile. */
-static int renew_catalog_lock(struct online_copy *driver, struct err *err)
-{
-    struct resharding *p = driver->arg;
-    struct ddl *d = p->d;
-    struct ddl_txn *own = ddl_txn_need(d->s);
-    bool is_alone = d->s->txn.block == TXN_NONE && !d->s->txn.pipelined && !d->s->routine_depth;
-    bool is_lost;
-    if (!is_alone || own->n_own != 1 || own->own[0].oid != p->table->oid)
-        return 0;
-    int rc = kv_copy_forget_lost_locks(d->task, d->txn, &is_lost, err);
-    if (rc || !is_lost)
-        return rc;
-    own->n_own = 0;
-    return ddl_own(d, p->table->oid, err);
-}
-
-static int copy_round(struct online_copy *driver, struct err *err)
-{
-    struct resharding *p = driver->arg;
-    struct ddl *d = p->d;
-    int rc = 0;
-    progress_set_phase(d->s, PHASE_COPYING, p->table->oid, 0, NULL);
-    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
-        rc = kv_copy_round(d->task, d->txn, &p->copies[i], driver->round.ts, err);
-    p->rested_at = 0;
-    return rc ? rc : renew_catalog_lock(driver, err);
-}
-
-static int copy_all(struct resharding *p, struct err *err)
-{
-    const struct kv_schema **sources =
-        arena_array(p->d->arena, const struct kv_schema *, p->n_copies);
-    for (uint32_t i = 0; i < p->n_copies; i++)
-        sources[i] = p->copies[i].from;
-
-    p->driver = (struct online_copy){.d = p->d,
-                                     .oids = &p->table->oid,
-                                     .oid_count = 1,
-                                     .sources = {sources, p->n_copies},
-                                     .run_round = copy_round,
-                                     .arg = p};
-    int rc = online_copy_run(&p->driver, err);
-    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
-        rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
-    return rc;
-}
-
-static void add_copy(struct resharding *p, const struct kv_schema *from, const struct kv_schema *to)
-{
-    p->copies[p->n_copies++] =
-        (struct kv_copy){.from = from,
-                         .to = to,
-                         .pace = p->d->s->is_background ? pace_background_work : NULL,
-                         .arg = p};
-}
-
-static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
-                     struct err *err)
-{
-    const struct cat_relation *from = old->relation, *to = new->relation;
-    struct resharding p = {.d = d,
-                           .table = old,
-                           .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
-                           .rested_at = env_mono_ns(d->task->env)};
-    if (ddl_create_copy_targets(d, new, err))
-        return err->code;
-    ddl_keep_stamps(from, new);
-    declared_size_keep(old, new);
-    add_copy(&p, from->schema, to->schema);
-    for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
-        add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);
-    return copy_all(&p, err) ? (int)err->code : ddl_drop_storages(d, old, err);
 }
 
 bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_relation *to)
@@ -756,10 +636,10 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
 {
     struct cat_relation *r = new->relation;
     bool is_renumbered = ddl_needs_new_row_ids(old->relation, r);
-    bool is_copied = may_copy(d, old) && !is_renumbered;
+    bool is_copied = job_copy && may_copy(d, old) && !is_renumbered;
     if (ddl_reshard_check_automatic(d, old, new, err))
         return err->code;
-    if (job_copy && is_copied && reshard_copy_can_resume(job_copy, old, new))
+    if (is_copied && reshard_copy_can_resume(job_copy, old, new))
         return reshard_copy_run(d, job_copy, old, new, err);
     /* The reason for an automatic copy may have gone with the table's earlier definition. */
     if (job_copy && job_copy->driver.round.ts && d->s->is_background)
@@ -771,13 +651,17 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
     bool must_move = choose_tablets(d, old, new, due) || is_renumbered;
     if (!must_move)
         return 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))
-        return err->code;
     if (is_copied)
-        return job_copy ? reshard_copy_run(d, job_copy, old, new, err)
-                        : move_rows(d, old, new, err);
-    int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
-    return rc ? rc : ddl_rekey(d, old, new, err);
+        return reshard_copy_run(d, job_copy, old, new, err);
+
+    /* No session has asked for an automatic change, so it must not block the table. */
+    if (d->s->is_background)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" cannot be resharded automatically without a job", old->name);
+    if (ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err) || ddl_rekey(d, old, new, err))
+        return err->code;
+    declared_size_keep(old, new);
+    return 0;
 }
 
 static bool names_placement(const struct ast_list *options)
@@ -795,6 +679,12 @@ bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt)
                     names_placement(cmd->options);
     }
     return is_named;
+}
+
+bool ddl_gathers_ranges(const struct ddl *d, const struct cat_object *table,
+                        const struct ast_list *options)
+{
+    return ddl_find_option(options, "reference") && has_moved(d->s->node, table->relation);
 }
 
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,

@@ -50,9 +50,14 @@ uint16_t ddl_family_tablets_due(struct sql_node *node, const struct catalog_view
  * `from` to `to`, because a distribution column was declared. */
 bool ddl_needs_new_row_ids(const struct cat_relation *from, const struct cat_relation *to);
 
-/* Reshards a table after ALTER TABLE ... SET or RESET, if `options` includes `tablets`,
- * `distribute_by` or `colocate_with`. `new` is `old` with those options applied. The caller holds
- * SHARE UPDATE EXCLUSIVE, and the lock is upgraded to ACCESS EXCLUSIVE if rows are moved. */
+/* Returns whether `options` may make a reference table of one whose ranges have left their root
+ * group. Its rows must then move back. */
+bool ddl_gathers_ranges(const struct ddl *d, const struct cat_object *table,
+                        const struct ast_list *options);
+
+/* Reshards a table after an ALTER TABLE ... SET or RESET that is no job, if `options` includes
+ * `tablets`, `distribute_by` or `colocate_with`. `new` is `old` with those options applied. The
+ * caller holds SHARE UPDATE EXCLUSIVE, which becomes ACCESS EXCLUSIVE if rows are moved. */
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                 const struct ast_list *options, struct err *err) MUST_CHECK;
 /* Call it at the end of ALTER TABLE. If `stmt` has set such an option of the root of a family, the
@@ -97,8 +102,6 @@ void ddl_place_with_family(struct ddl *d, struct cat_object *table);
  * tablespace, and the function fails if that gets none within a limited time. */
 int ddl_assign_groups(struct ddl *d, const struct cat_object *table, const struct kv_schema *placed,
                       struct kv_schema *schema, struct err *err) MUST_CHECK;
-/* Acts as ddl_create_storages for physical tables that kv_copy_round will fill (ddl_rows.c). */
-int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;
 /* Acts as ddl_create_storages, but only chooses the schemas, with their IDs and groups. The caller
  * passes them to kv_stage_create. */
 int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err) MUST_CHECK;

@@ -38,7 +38,7 @@ static int create_temp_storage(struct ddl *d, struct cat_object *table,
 }
 
 /* How a new physical table gets its first rows. */
-enum filling { FILLED_ANEW, FILLED_BY_REWRITE, FILLED_BY_RESHARDING, FILLED_BY_JOB };
+enum filling { FILLED_ANEW, FILLED_BY_REWRITE, FILLED_BY_JOB };
 
 static int create_storage(struct ddl *d, struct cat_object *table, const struct cat_index *index,
                           storage_id home, uint16_t n_shards, enum filling how, storage_id *id,
@@ -59,8 +59,6 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
         return err->code;
     if (how == FILLED_BY_JOB)
         return 0;
-    if (how == FILLED_BY_RESHARDING)
-        return kv_copy_create_target(d->task, d->txn, *schema, table->arena, err);
     if (kv_storage_create(d->task, d->txn, *schema, how == FILLED_BY_REWRITE, table->arena, err))
         return err->code;
     kv_load_spread_new(d->txn, *id, load_spread_tablet_bytes(d->s->node, table->relation));
@@ -108,9 +106,6 @@ static int create_storages(struct ddl *d, struct cat_object *table, enum filling
                            struct err *err)
 {
     struct cat_relation *r = table->relation;
-    if (r->distribution_column &&
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_ROUND_TRIPS, "co-locate tables", err))
-        return err->code;
     int64_t tablets = r->schema ? r->schema->n_shards : option_number(r, "tablets");
     int rc = create_table_storage(d, table, (uint16_t)(tablets > 0 ? tablets : 1), how, err);
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes && !rc; i++)
@@ -121,11 +116,6 @@ static int create_storages(struct ddl *d, struct cat_object *table, enum filling
 int ddl_create_storages(struct ddl *d, struct cat_object *table, bool rewritten, struct err *err)
 {
     return create_storages(d, table, rewritten ? FILLED_BY_REWRITE : FILLED_ANEW, err);
-}
-
-int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err *err)
-{
-    return create_storages(d, table, FILLED_BY_RESHARDING, err);
 }
 
 int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err)

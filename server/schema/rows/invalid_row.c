@@ -92,11 +92,12 @@ static int put_violation(struct ddl *d, const char *condition, uint32_t table_oi
     return rc;
 }
 
-static int put_column_violations(struct ddl *d, uint32_t table_oid, const struct cat_column *c,
-                                 struct buf *out, struct err *err)
+static int put_column_violations(struct ddl *d, const struct cat_object *table,
+                                 const struct cat_column *c, struct buf *out, struct err *err)
 {
     const char *name = ast_print_name(d->arena, c->name);
-    if (c->domain_oid && has_text(c)) { /* The cast fails for a value outside the domain. */
+    bool may_have_changed = has_text(c) || (!c->dropped && table->relation->results);
+    if (c->domain_oid && may_have_changed) { /* The cast fails for a value outside the domain. */
         buf_printf(out, " OR (%s::", name);
         put_type(c->type_oid, c->typmod, out);
         buf_put_text(out, "::");
@@ -106,7 +107,7 @@ static int put_column_violations(struct ddl *d, uint32_t table_oid, const struct
     if (!c->generated_expr || c->is_virtual)
         return 0;
     buf_printf(out, " OR %s::pg_catalog.text IS DISTINCT FROM (", name);
-    int rc = put_expression(d, c->generated_expr, table_oid, out, err);
+    int rc = put_expression(d, c->generated_expr, table->oid, out, err);
     buf_put_text(out, ")::");
     put_type(c->type_oid, c->typmod, out);
     buf_put_text(out, "::pg_catalog.text");
@@ -123,7 +124,7 @@ static int put_violations(struct ddl *d, const struct cat_object *table, struct 
         if (r->constraints[i].check_expr && r->constraints[i].validated)
             rc = put_violation(d, r->constraints[i].check_expr, table->oid, out, err);
     for (uint32_t i = 0; !rc && i < r->n_columns; i++)
-        rc = put_column_violations(d, table->oid, &r->columns[i], out, err);
+        rc = put_column_violations(d, table, &r->columns[i], out, err);
     for (const struct cat_object *parent; !rc && (parent = partition_parent(d->view, table));
          table = parent) {
         struct buf bound = {0};
@@ -154,7 +155,8 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
     return rc;
 }
 
-int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found, struct err *err)
+static int find_as_writer(struct ddl *d, const struct cat_object *table, const char *check,
+                          bool *is_found, struct err *err)
 {
     struct buf violations = {0};
     struct writer_settings settings;
@@ -162,9 +164,21 @@ int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_fou
     writer_settings_init(&settings, d, table, 0);
     int rc = writer_settings_enter(&settings, d, 0, err);
     if (!rc)
-        rc = put_violations(d, table, &violations, err);
+        rc = check ? put_violation(d, check, table->oid, &violations, err)
+                   : put_violations(d, table, &violations, err);
     if (!rc && violations.len)
         rc = run_query(d, table, buf_text(&violations), is_found, err);
     buf_done(&violations);
     return writer_settings_leave(&settings, d, rc, err);
+}
+
+int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found, struct err *err)
+{
+    return find_as_writer(d, table, NULL, is_found, err);
+}
+
+int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,
+                               const struct cat_constraint *check, bool *is_found, struct err *err)
+{
+    return find_as_writer(d, table, check->check_expr, is_found, err);
 }

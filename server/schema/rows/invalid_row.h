@@ -1,4 +1,4 @@
-/* invalid_row.h: finds the rows that another locale or ICU library has made invalid. */
+/* invalid_row.h: finds the rows that another locale, library or release has made invalid. */
 #ifndef CAIRN_SERVER_SCHEMA_ROWS_INVALID_ROW_H
 #define CAIRN_SERVER_SCHEMA_ROWS_INVALID_ROW_H
 
@@ -11,5 +11,9 @@ bool invalid_row_depends_on_icu(struct ddl *d, const struct cat_object *table);
  * a value is outside its domain. The expressions run as the table's owner. */
 MUST_CHECK int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found,
                                 struct err *err);
+/* Does the same for one check constraint. */
+MUST_CHECK int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,
+                                          const struct cat_constraint *check, bool *is_found,
+                                          struct err *err);
 
 #endif

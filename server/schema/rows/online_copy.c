@@ -504,13 +504,12 @@ static int limit_stalls(struct online_copy *copy, mono_ns failed_at, uint64_t st
 static int try_lock(struct online_copy *copy, struct err *err)
 {
     struct ddl *d = copy->d;
-    bool awaits_users = object_users_are_known(d->s->node);
     uint64_t timeout_ms = cap_wait(copy, copy->lock_timeout_ms);
     if (!copy->job && wait_limit_ms(copy))
         timeout_ms = cap_wait(copy, UINT64_MAX);
     int rc = request_locks(copy, timeout_ms, err);
     /* If a deadlock outlives the request, the wait for the users finds it again. */
-    if (rc != ERR_LOCK_NOT_AVAILABLE && (rc != ERR_DEADLOCK_DETECTED || !awaits_users))
+    if (rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED)
         return rc;
     err_clear(err);
     copy->lock_timeout_ms = lesser(2 * copy->lock_timeout_ms, LOCK_TIMEOUT_MS_MAX);
@@ -518,7 +517,7 @@ static int try_lock(struct online_copy *copy, struct err *err)
     struct object_users users = {.oid = copy->order[0]};
     uint64_t stall_ms = rc == ERR_DEADLOCK_DETECTED ? 1 : timeout_ms;
     mono_ns failed_at = now_ns(copy);
-    rc = awaits_users ? object_users_list(d->task, d->s, &users, err) : 0;
+    rc = object_users_list(d->task, d->s, &users, err);
     if (!rc)
         rc = back_off(copy, &users, stall_ms, err);
     if (!rc && d->s->is_background)

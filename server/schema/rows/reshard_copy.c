@@ -1,6 +1,6 @@
 /* reshard_copy.c: copies a table for a resharding job. See reshard_copy.h.
  *
- * The job's slots have these little-endian formats, which belong to KV_LEVEL_LIVE_DATA:
+ * The job's slots have these little-endian formats:
  *
  *     plan := u32 round, u64 known, u64 ts, fingerprint (sized), u32 n, u32 group x n,
  *             u32 m, (age, target schema (sized)) x m, bounds (work_units.h)

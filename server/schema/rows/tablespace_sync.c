@@ -209,7 +209,7 @@ void tablespace_sync_run(struct task *task, void *arg)
     struct cluster_role role;
     struct err err;
     while (!task_sleep(task, CHECK_MS * MS, &err)) {
-        if (!store_leads_roster(w.node->store) || store_level(w.node->store) < REGION_LEVEL)
+        if (!store_leads_roster(w.node->store))
             continue;
         struct arena arena;
         arena_init(&arena, NULL);

@@ -5,8 +5,8 @@
  *
  *     bounds := (u64 physical table, u16 shard, key (sized)) ...
  *
- * The format is little-endian and belongs to KV_RANGE_LEVEL. Below that level no tablet splits, so
- * the bounds are empty. Each shard is then one unit, as the jobs of earlier releases expect.
+  * The format is little-endian. A job from before store format 11 has no bounds, and each shard is
+ * then one unit.
  */
 #ifndef CAIRN_SERVER_SCHEMA_ROWS_WORK_UNITS_H
 #define CAIRN_SERVER_SCHEMA_ROWS_WORK_UNITS_H

@@ -225,7 +225,6 @@ static int begin_creation(struct ddl *d, const char *name, struct subscription_d
 {
     uint32_t oid;
     if (need_superuser(d, "create", err) ||
-        kv_level_known(d->task, d->s->node->kv, JOURNAL_LEVEL, "create a subscription", err) ||
         ddl_check_name_free(d, CLASS_SUBSCRIPTION, 0, name, err) ||
         job_store_prepare(d->task, d->s->node, err) || ddl_oid(d, &oid, err) ||
         lock_state(d, oid, draft, err))
@@ -304,7 +303,7 @@ static int alter(struct ddl *d, const struct ast_subscription_stmt *stmt, struct
         draft.control.is_enabled = stmt->action == AST_REPLICATION_ENABLE;
     draft.obj = cat_object_copy(old);
 
-    if (!draft.control.epoch && store_level(d->s->node->store) >= BACKUP_ORIGINS_LEVEL)
+    if (!draft.control.epoch)
         cat_set_attribute(draft.obj, "restored", "t");
     if (stmt->action == AST_REPLICATION_ENABLE && cat_attribute(draft.obj, "restored"))
         session_notice(d->s, "WARNING", ERR_WARNING,

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
-#include "planner/bind/bind_statistics.h"
+#include "planner/bind/stored/bind_statistics.h"
 #include "server/session/run_as_owner.h"
 #include "types/expr/expr.h"
 

@@ -49,15 +49,13 @@ static int store_statistics(struct ddl *d, const struct cat_object *sampled,
 
 static int analyze_table(struct ddl *d, const struct cat_object *table, struct err *err)
 {
-    const struct store *store = d->s->node->store;
     struct arena arena;
     struct stat_table statistics;
     struct expression_analysis analysis = {.d = d, .table = table, .arena = &arena};
     struct sample_request request = {.rows_max = ANALYZE_ROWS, .may_scan = true, .ctx = &analysis};
     arena_init(&arena, &d->s->account);
     cat_object_ref(table);
-    if (!store || store_level(store) >= KV_LEVEL_LIVE_DATA)
-        analysis.expressions = statistics_expression_list(d->view, table, &arena);
+    analysis.expressions = statistics_expression_list(d->view, table, &arena);
     if (analysis.expressions) {
         request.use_rows = analyze_expressions;
         /* A replica's sample has rows that this transaction has deleted, on which an expression

@@ -22,9 +22,7 @@ static int set_target(struct ddl *d, const struct ast_define_stmt *stmt, struct 
     name->items = stmt->name;
     if (target < -1)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "set a statistics target",
-                       err) ||
-        ddl_find_object(d, stmt->kind, &name->node, KV_SHARE_UPDATE_EXCLUSIVE, stmt->if_not_exists,
+    if (ddl_find_object(d, stmt->kind, &name->node, KV_SHARE_UPDATE_EXCLUSIVE, stmt->if_not_exists,
                         &old, err))
         return err->code;
     if (!old)
@@ -153,9 +151,6 @@ static int read_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "when building statistics on a single expression, statistics kinds may not "
                        "be specified");
-    if (group->expression_count && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                                                  "create statistics on an expression", err))
-        return err->code;
     return is_alone ? 0 : read_kinds(stmt->kinds, group, err);
 }
 

@@ -511,9 +511,7 @@ static int take_set_columns(struct ddl *d, struct cat_object *table, struct cat_
         con->set_columns[con->n_set_columns] = con->set_columns[i];
         con->n_set_columns += !has_duplicates(con->set_columns, con->n_set_columns + 1);
     }
-    return rc ? rc
-              : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add this kind of key",
-                               err);
+    return rc;
 }
 
 /* No action may assign to a generated column. */
@@ -565,9 +563,6 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     rc = ddl_not_null_check_name(d->view, table, name, err);
     if (!rc)
         rc = check_types(d, table, parent, name, columns, ref, n, c->has_period, err);
-    if (!rc && has_duplicates(columns, n))
-        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                            "name a column twice in a foreign key", err);
     if (!rc)
         rc = ddl_oid_in(d, table->namespace_oid, &oid, err);
     if (rc)

@@ -103,7 +103,6 @@ static int define(struct ddl *d, const struct ast_policy_stmt *stmt, const struc
     obj->n_uses = policy->n_columns = 0;
     if (read_condition(d, table, stmt->using_expr, &policy->using_query, obj, err) ||
         read_condition(d, table, stmt->with_check, &policy->check_query, obj, err) ||
-        ddl_need_level(d, "create a policy", err) ||
         (!obj->oid && ddl_oid_in(d, table->namespace_oid, &obj->oid, err)))
         return err->code;
     return touch_table(d, obj, err);
@@ -142,8 +141,6 @@ int ddl_switch_row_security(struct ddl *d, const struct cat_object *table,
     bool forces =
         cmd->kind == AST_AT_FORCE_ROW_SECURITY || cmd->kind == AST_AT_NO_FORCE_ROW_SECURITY;
     bool on = cmd->kind == AST_AT_FORCE_ROW_SECURITY || cmd->kind == AST_AT_ENABLE_ROW_SECURITY;
-    if (on && ddl_need_level(d, "enable row-level security", err))
-        return err->code;
     struct cat_object *copy = cat_object_copy(table);
     *(forces ? &copy->relation->force_row_security : &copy->relation->row_security) = on;
     return ddl_put(d, table, copy, err);

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "planner/bind/bind_rule.h"
+#include "planner/bind/stored/bind_rule.h"
 #include "storage/kv_cluster_version.h"
 
 static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *err)
@@ -67,8 +67,6 @@ int ddl_create_rule(struct ddl *d, const struct ast_rule_stmt *stmt, struct err 
         session_unsupported(err, "a rule ON SELECT");
         return err_hint(err, "Use CREATE OR REPLACE VIEW.");
     }
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a rule", err))
-        return err->code;
     const struct cat_object *old =
         catalog_view_named(d->view, CLASS_RULE, relation->oid, stmt->name);
     struct cat_object *obj =

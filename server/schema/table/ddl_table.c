@@ -298,9 +298,7 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     struct cat_relation *r = table->relation;
     int64_t number = 0;
     bool tablets = strcmp(e->name, "tablets") == 0;
-    const struct store *store = d->s->node->store;
-    if ((e->name_space && store && store_level(store) < KV_LEVEL_LIVE_DATA) ||
-        ddl_is_distribution_option(d, e->name))
+    if (ddl_is_distribution_option(d, e->name))
         return 0;
     if (strcmp(e->name, "oids") == 0)
         return (ddl_int_of(e->arg, &number)

@@ -116,20 +116,10 @@ int ddl_table_option_reference(struct ddl *d, const struct cat_object *table,
     if (is_true && table->namespace_oid == d->s->temp.oid)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "temporary table \"%s\" cannot be a reference table", table->name);
-    if (!d->s->node->store)
-        return 0;
-    return kv_level_known(d->task, d->s->node->kv, REGION_LEVEL, "use reference tables", err);
+    return 0;
 }
 
 /* ---- CLUSTER and REPLICA IDENTITY ---- */
-
-/* Returns whether the cluster version can store the clustered index and the replica identity. Older
- * versions accept these commands but store nothing. */
-static bool can_keep(const struct ddl *d)
-{
-    const struct store *store = d->s->node->store;
-    return !store || store_level(store) >= KV_LEVEL_GRANTS;
-}
 
 static int find_index(struct ddl *d, const struct cat_object *table, const char *name,
                       const struct cat_index **out, struct err *err)
@@ -158,8 +148,6 @@ int ddl_table_cluster_on(struct ddl *d, const struct cat_object *table, const ch
     if (x && x->predicate)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot cluster on partial index \"%s\"",
                        index);
-    if (!can_keep(d))
-        return 0;
     struct cat_object *copy = cat_object_copy(table);
     for (uint32_t i = 0; i < copy->relation->n_indexes; i++)
         copy->relation->indexes[i].clustered = x == &table->relation->indexes[i];
@@ -253,8 +241,6 @@ int ddl_table_replica_identity(struct ddl *d, const struct cat_object *table,
         return err->code;
     if (x && check_identity(table, x, err))
         return err->code;
-    if (!can_keep(d))
-        return 0;
     struct cat_object *copy = cat_object_copy(table);
     /* Without an index, the code is the first letter of "default", "full" or "nothing". */
     copy->relation->replica_identity = x ? 'i' : cmd->name[0];

@@ -37,8 +37,7 @@ static int check_on_view(struct ddl *d, const struct ast_create_trigger_stmt *st
                        !(t->type & TRIGGER_ROW) ? "must be FOR EACH ROW"
                        : stmt->when             ? "cannot have WHEN conditions"
                                                 : "cannot have column lists");
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a trigger on a view",
-                          err);
+    return 0;
 }
 
 static int check_kind(const struct ast_create_trigger_stmt *stmt, const struct cat_object *table,
@@ -253,9 +252,6 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
         has_keys |= table->relation->constraints[i].kind == 'f';
     if (session_require(d->s, d->s->who.is_superuser || !keys || !has_keys, err,
                         "must be superuser to enable or disable foreign key triggers"))
-        return err->code;
-    if (keys && disables &&
-        kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "disable foreign keys", err))
         return err->code;
     struct cat_object *copy = cat_object_copy(table);
     if (keys)

@@ -44,15 +44,20 @@ bool reshard_job_is_possible(const struct ddl *d)
 {
     const struct session *s = d->s;
     return s->txn.block == TXN_NONE && !s->txn.pipelined && !s->routine_depth &&
-           job_is_available(s->node) && OPTIMIZATION(reshard_as_job) &&
            !ddl_event_prevents_job(d->s) && !ddl_event_has_effects(s);
 }
 
 bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
                          const struct ast_alter_table_stmt *stmt)
 {
-    return ast_count(stmt->cmds) == 1 && ddl_sets_placement(stmt) && ddl_may_reshard(table) &&
-           !kv_is_temp(table->relation->storage) && reshard_job_is_possible(d);
+    if (ast_count(stmt->cmds) != 1 || !ddl_may_reshard(table) ||
+        kv_is_temp(table->relation->storage))
+        return false;
+
+    const struct ast_alter_table_cmd *cmd = command_of(stmt);
+    bool gathers_ranges =
+        cmd->kind == AST_AT_SET_OPTIONS && ddl_gathers_ranges(d, table, cmd->options);
+    return (ddl_sets_placement(stmt) || gathers_ranges) && reshard_job_is_possible(d);
 }
 
 uint64_t reshard_job_count_entries(struct kv *kv, const struct cat_relation *r)

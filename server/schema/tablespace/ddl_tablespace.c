@@ -97,9 +97,7 @@ static int check_creation(struct ddl *d, const struct ast_tablespace_stmt *stmt,
     if (*stmt->location && *stmt->location != '/')
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "tablespace location must be an absolute path");
-    if (check_name(d, NULL, 0, stmt->name, err))
-        return err->code;
-    return kv_level_known(d->task, d->s->node->kv, REGION_LEVEL, "create a tablespace", err);
+    return check_name(d, NULL, 0, stmt->name, err);
 }
 
 static int create(struct ddl *d, const struct ast_tablespace_stmt *stmt,

@@ -160,21 +160,16 @@ int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt, stru
                           .method = stmt->function ? 'f'
                                     : stmt->inout  ? 'i'
                                                    : 'b'};
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a cast", err) ||
-        read_types(d, stmt->types, &c, err) || check_types(d, &c, err) ||
+    if (read_types(d, stmt->types, &c, err) || check_types(d, &c, err) ||
         (stmt->function && read_function(d, stmt->function, &c, err)) || ddl_oid(d, &c.oid, err))
         return err->code;
     if (has_domain(d, &c)) { /* Programs such as PostgREST look such casts up in pg_cast. */
-        if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA, "create a cast of a domain",
-                           err))
-            return err->code;
         session_notice(d->s, "WARNING", ERR_WRONG_OBJECT_TYPE,
                        "cast will be ignored because the %s data type is a domain",
                        catalog_domain(d->view, c.from) ? "source" : "target");
     }
     struct cat_object *cast = cat_cast_create(&c, d->view->db_oid);
     cast->owner = d->s->role_oid;
-    if (!d->po.has_older_nodes)
-        cat_cast_set_listed(cast);
+    cat_cast_set_listed(cast);
     return ddl_put(d, NULL, cast, err);
 }

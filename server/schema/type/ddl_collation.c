@@ -214,9 +214,6 @@ static int library_version(struct ddl *d, const char *locale, const char *tailor
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "the locale and the rules of a collation can have at most %d bytes",
                        COLLATOR_DEFINITION_MAX - 3);
-    if (strchr(rules, '\n') && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                                              "use ICU rules in a collation", err))
-        return err->code;
     struct collator collator;
     rules = collation_add_library(d->view, rules, d->arena);
     if (collator_open(&collator, rules, err))
@@ -240,9 +237,6 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     if (!def.is_icu && !def.is_deterministic)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "nondeterministic collations not supported with this provider");
-    if (def.has_builtin_provider && kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                                                   "use the built-in collation provider", err))
-        return err->code;
     if (stmt->if_not_exists && catalog_view_named(d->view, CLASS_COLLATION, namespace_oid, name)) {
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
                        "collation \"%s\" already exists, skipping", name);
@@ -259,7 +253,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     cat_set_attribute(obj, "rules", def.tailoring);
     cat_set_attribute(obj, "builtin", def.has_builtin_provider ? "true" : NULL);
     cat_set_attribute(obj, "deterministic", def.is_deterministic ? "true" : "false");
-    if (!def.is_deterministic && store_level(d->s->node->store) >= COLLATION_REACH_LEVEL)
+    if (!def.is_deterministic)
         cat_set_attribute(obj, "nested", "true");
     cat_set_attribute(obj, "version", def.version ? def.version : version);
     return ddl_put(d, NULL, obj, err);

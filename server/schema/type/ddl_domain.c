@@ -239,7 +239,7 @@ static const char *print_value(struct ddl *d, const struct cat_object *domain,
 {
     const char *name = ast_print_name(d->arena, c->name);
     const struct type_info *type = type_info(c->type_oid);
-    if (!type || !type->collation || !database_locale_of(d->view).c_letters)
+    if (!type || !type->collation)
         return name;
 
     uint32_t collation = bind_domain_value_collation(d->view, domain);

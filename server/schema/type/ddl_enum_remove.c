@@ -134,9 +134,6 @@ int ddl_enum_remove_label(struct ddl *d, const struct cat_object *type, uint32_t
 {
     struct removal r = {d, type, .label = &type->type->labels.items[index]};
     struct buf marker = {0};
-    if (kv_level_known(d->task, d->s->node->kv, CATALOG_CONVENTIONS_LEVEL, "remove an enum label",
-                       err))
-        return err->code;
     stored_name_put_label(&marker, r.label->place);
     r.marker = arena_take_text(d->arena, &marker);
     r.unique_name = arena_printf(d->arena, "removed-%u-%u-label", type->oid, r.label->oid);

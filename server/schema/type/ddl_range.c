@@ -154,8 +154,7 @@ int ddl_create_range(struct ddl *d, const struct ast_create_range_stmt *stmt, st
     struct cat_column base = {0};
     struct cat_object *range, *multirange;
     uint32_t oid = 0, difference = 0;
-    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a range type", err) ||
-        ddl_read_attributes(d, stmt->params, "type", names, N_SAID, said, err) ||
+    if (ddl_read_attributes(d, stmt->params, "type", names, N_SAID, said, err) ||
         read_subtype(d, said[SUBTYPE], &base, err) || check_order(d, said, &base, err) ||
         (said[DIFFERENCE] &&
          find_difference(d, said[DIFFERENCE], base.type_oid, &difference, err)) ||

@@ -158,7 +158,6 @@ static int take_method(struct rule_line *l, struct rule *rule, struct err *err)
                              "ldap, oauth, jwt, trust and reject.");
     }
     rule->method = (enum rule_method)method;
-    l->has_new_syntax |= method > RULE_PEER_OR_SCRAM;
     return rule_options_take(l, rule, err);
 }
 
@@ -180,8 +179,9 @@ static int take_rule(struct rule_line *l, struct rule *rule, struct err *err)
     return rc ? rc : take_method(l, rule, err);
 }
 
-static int take_rules(struct rule_line l, struct rule **out, struct err *err)
+int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err)
 {
+    struct rule_line l = {.arena = arena, .noun = "login rule", .rest = text};
     struct rule *first = NULL, **next = &first;
     int rc;
     while (!(rc = rule_line_next(&l, err)) && l.n_fields) {
@@ -199,28 +199,7 @@ static int take_rules(struct rule_line l, struct rule **out, struct err *err)
     }
     if (rc)
         return rc;
-    if (first)
-        first->has_new_syntax = l.has_new_syntax;
     *out = first;
-    return 0;
-}
-
-int hba_parse(const char *text, struct arena *arena, struct rule **out, struct err *err)
-{
-    struct rule_line l = {.arena = arena, .noun = "login rule", .rest = text};
-    if (!take_rules(l, out, err))
-        return 0;
-
-    /* Up to cluster version 13, no space had to follow a closing quote. Such a rule lacks a field
-     * in the current syntax, so no text has two meanings. */
-    struct rule *older = NULL;
-    struct err ignored;
-    l.quote_ends_word = true;
-    if (take_rules(l, &older, &ignored) || !older || older->has_new_syntax)
-        return err->code;
-
-    err_clear(err);
-    *out = older;
     return 0;
 }
 

@@ -53,7 +53,6 @@ struct rule {
     enum rule_method method;
     enum rule_cert cert;
     const char *options[RULE_OPTION_COUNT]; /* The values without quotes, or NULL if not given. */
-    bool has_new_syntax; /* In the first rule: true if the text needs CENTRAL_LOGIN_LEVEL. */
 };
 
 struct rule_client {

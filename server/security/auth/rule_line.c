@@ -27,7 +27,6 @@ static char peek(struct rule_line *l)
             break;
         l->rest = end + 1;
         l->lines_read++;
-        l->has_new_syntax = true;
     }
     return *l->rest;
 }
@@ -46,23 +45,16 @@ static struct rule_word *take_word(struct rule_line *l)
 {
     struct rule_word *word = arena_new(l->arena, struct rule_word);
     struct buf text = {0};
-    bool is_in_quotes = false, has_closed = false;
+    bool is_in_quotes = false;
     word->is_quoted = peek(l) == '"';
     word->from = l->rest;
     for (char c; (c = peek(l)) && c != '\n' && (is_in_quotes || !strchr(BLANKS ",#", c));) {
         l->has_lookalike |= !is_in_quotes && is_lookalike(l->rest);
         l->rest++;
-        if (c == '"' && is_in_quotes && l->quote_ends_word) {
-            is_in_quotes = false;
-            break;
-        }
-        l->has_new_syntax |= has_closed || (c == '"' && !word->is_quoted);
         if (c != '"' || (is_in_quotes && peek(l) == '"')) {
             buf_put_u8(&text, (uint8_t)c);
             l->rest += c == '"';
-            l->has_new_syntax |= c == '"';
         } else {
-            has_closed = is_in_quotes;
             is_in_quotes = !is_in_quotes;
         }
     }

@@ -28,11 +28,9 @@ struct rule_line {
     uint32_t lines_read;
     uint32_t n_fields, at;
     struct rule_word *fields[RULE_FIELDS_MAX];
-    bool has_new_syntax; /* True once the text has used something that needs CENTRAL_LOGIN_LEVEL. */
     /* True if the line has, outside quotes, a character that only looks like a quote or a space.
      * Text that is copied from a document often does. */
     bool has_lookalike;
-    bool quote_ends_word; /* The caller may set this for the syntax of cluster version 13. */
 };
 
 /* Reads the next line that has fields, or sets n_fields to 0 at the end of the text. */

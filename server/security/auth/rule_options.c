@@ -37,7 +37,6 @@ static int take_option(struct rule_line *l, const char *word, struct rule *rule,
         if (!(options[i].accepted & 1U << rule->method))
             return rule_line_refuse(l, "the method does not accept the option", word, err);
         rule->options[i] = word + len + 1;
-        l->has_new_syntax |= i != RULE_OPTION_clientcert;
         return 0;
     }
     rule_line_refuse(l, "unsupported authentication option", word, err);
@@ -80,7 +79,6 @@ static int check_options(const struct rule_line *l, struct rule *rule, struct er
 int rule_options_take(struct rule_line *l, struct rule *rule, struct err *err)
 {
     for (; l->at < l->n_fields; l->at++) {
-        l->has_new_syntax |= l->fields[l->at]->next != NULL;
         for (const struct rule_word *w = l->fields[l->at]; w; w = w->next)
             if (take_option(l, w->text, rule, err))
                 return err->code;

@@ -18,8 +18,7 @@
 #include "base/encoding/key.h"
 #include "storage/kv.h"
 
-/* As the only element of kv_read.opened, this stands for all groups (transactions.md, R12). It
- * needs KV_LEVEL_SCALE_OUT. */
+/* As the only element of kv_read.opened, this stands for all groups (transactions.md, R12). */
 enum { KV_EVERY_GROUP = 0 };
 
 /* The ranges ascend. */

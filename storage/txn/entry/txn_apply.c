@@ -34,13 +34,6 @@ static bool is_judged(const struct applying *a)
 
 /* ---- looking at the state store ------------------------------------------------------------- */
 
-uint32_t txn_state_generation(const struct group *group)
-{
-    const uint8_t *value;
-    size_t len;
-    return group_state_get(group, "G", 1, &value, &len) && len == 4 ? load_le32(value) : 1;
-}
-
 bool txn_state_record(const struct group *group, const struct kv_txn_id *txn,
                       struct txn_record *out)
 {
@@ -378,14 +371,6 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
     }
 }
 
-static bool is_stale(struct applying *a)
-{
-    a->answer->generation = txn_state_generation(a->group);
-    if (a->c->generation == a->answer->generation)
-        return false;
-    return set_answer(a->answer, TXN_STALE, a->c->epoch, 0);
-}
-
 /* ---- the commands --------------------------------------------------------------------------- */
 
 static void apply_commit(struct applying *a)
@@ -395,7 +380,7 @@ static void apply_commit(struct applying *a)
     if (!(a->faults & TXN_FAULT_OUTCOME_UNCHECKED) &&
         txn_state_outcome(a->group, &c->txn, c->session, a->answer))
         return;
-    if (is_stale(a) || lacks_rows(a) || lacks_gates(a))
+    if (lacks_rows(a) || lacks_gates(a))
         return;
     assert(c->ts || !is_judged(a));
     assert(!txn_state_prepared(a->group, &c->txn, &prepared) ||
@@ -443,7 +428,7 @@ static void apply_prepare(struct applying *a, const uint8_t *bytes, size_t size)
         set_answer(a->answer, TXN_NEWER, record.epoch, 0);
         return;
     }
-    if (is_stale(a) || lacks_rows(a) || lacks_gates(a))
+    if (lacks_rows(a) || lacks_gates(a))
         return;
     set_answer(a->answer, TXN_PREPARED, c->epoch, c->ts);
     if (a->faults & TXN_FAULT_LOST_PREPARE && !at_anchor)
@@ -931,7 +916,6 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
     answer->ts = answer->young = 0;
     answer->first = 0;
     answer->n_groups = 0;
-    answer->generation = command->generation;
     switch ((enum txn_kind)command->kind) {
     case TXN_COMMIT:
         apply_commit(&a);

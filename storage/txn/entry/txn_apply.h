@@ -8,8 +8,7 @@
  * Invariants (transactions.md, C6 to C8, O2 to O9, B2)
  *  1. A commit or prepare that finds its own outcome (slot, record, marker) is answered with it and
  * does nothing.
- *  2. A commit or prepare of another generation than the group's does nothing and is answered
- * "stale".
+  *  2. A commit or prepare does nothing if its spilled rows or its table locks are gone.
  *  3. A second prepare of a transaction and staging epoch is answered from the first; one of a
  * lower epoch than the group's prepare or record does nothing.
  *  4. Once forbidden, a prepare is refused for ever; a forbid that finds a prepare or a marker does
@@ -44,7 +43,6 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
                    txn_apply_seen *seen, void *arg);
 
 /* Also asked by leaders, before proposing. */
-uint32_t txn_state_generation(const struct group *group);
 /* Fills answer (COMMITTED, ABORTED, or FORBIDDEN) and says true when the state store knows the
  * outcome here. */
 bool txn_state_outcome(const struct group *group, const struct kv_txn_id *txn, uint64_t session,

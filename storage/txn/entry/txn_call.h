@@ -23,7 +23,7 @@
  *              Answer: u8 result x n, with row bytes or the new key (sized) behind CHANGED, MOVED
  *     CHANGE   lock op, lock_creation (u8), storage (varint), schema bytes: a storage appears,
  *              changes or goes with the commit
- *     COMMIT, PREPARE   flags generation epoch (u32) n_groups (u16) groups, with TXN_GATES the
+ *     COMMIT, PREPARE   flags TXN_RESERVED epoch (u32) n_groups (u16) groups, with TXN_GATES the
  *              number (u64) of its table locks, with TXN_CHANGE_SET that. Answer: a txn_answer
  *     PROPOSE  a command (txn_command.h), stamped and proposed.             Answer: a txn_answer
  *     BULK     storage, version, n_rows, schema (sized); shard key data x n. Answer: result x n
@@ -40,8 +40,8 @@
  *              has one. Answer: as GATE, or nothing
  *     GATE     table (varint) mode wait (u8) number (u64) of those it has, 0: none: a strong table
  *              lock. Answer: the number (u64) of all that the transaction has in the group.
- *              Further tables (varints) may follow. A leader that has locked these too, which
- *              earlier releases do not, adds one byte to its answer
+ *              Further tables (varints) may follow. A leader that has locked these too adds
+ *              one byte to its answer
  *     DRAIN    table (varint) version (u32). Answered when nobody is left who wrote under an older
  *              version
  *     GATE_WAIT   as OPEN; answered when they let that pass
@@ -54,7 +54,7 @@
  *     PARK, ADOPT, PARKED           txn_prepared.h
  *     COUNTER  txn_counter_call.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
- *     HISTORY_WITHOUT   unavailable groups (sized; u32 each), then as HISTORY. Level 11
+ *     HISTORY_WITHOUT   unavailable groups (sized; u32 each), then as HISTORY
  *     HISTORY_PART   the operation (u8), whether CHANGES_ONLY is forbidden (u8), the end key
  *              (sized, or empty), then the body of that operation. Level 15
  *     COPY_READ   as HISTORY, but a range without `known` begins at the garbage collection
@@ -95,8 +95,7 @@ enum txn_op {
     TXN_OP_GATE_WAIT,
     TXN_OP_DRAIN,
     TXN_OP_HISTORY,
-    TXN_OP_COPY,
-    TXN_OP_ENROLL,
+    TXN_OP_ENROLL = TXN_OP_HISTORY + 2,
     TXN_OP_CERTIFY,
     TXN_OP_DEFER,
     TXN_OP_END,
@@ -109,11 +108,11 @@ enum txn_op {
     TXN_OP_BACKFILL = 50,   /* txn_backfill.h */
     TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
     TXN_OP_CLOCK = 70,      /* clock_service.h */
-    TXN_OP_HOLDS = 72,      /* It returns the holds of backups (txn_hold.h). Level 15. */
+    TXN_OP_HOLDS = 72,      /* It returns the holds of backups (txn_hold.h). */
     TXN_OP_HISTORY_PART = 73,
-    TXN_OP_HISTORY_MARKED = 74, /* As HISTORY_HELD, after a mark (sized; u64). Level 14. */
+    TXN_OP_HISTORY_MARKED = 74, /* As HISTORY_HELD, after a mark (sized; u64). */
     TXN_OP_HISTORY_WITHOUT = 75,
-    TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */
+    TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. */
     TXN_OP_COPY_READ = 77,
     TXN_OP_COPY_CONFLICTS = 78,   /* txn_copy_conflicts.h */
     TXN_OP_JOURNAL = 80,          /* txn_journal.h */
@@ -124,7 +123,7 @@ enum txn_op {
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };
-/* From LOCK_RECHECK_LEVEL on, this bit marks the result CHANGED of a KEY SHARE lock that has
+/* This bit marks the result CHANGED of a KEY SHARE lock that has
  * waited. Only a request with TXN_CALL_SAME_ROW gets it. */
 enum { TXN_ROW_WAITED = 0x80 };
 
@@ -132,16 +131,16 @@ enum { TXN_ROW_WAITED = 0x80 };
  * leave the group, so that their entries must not be buffered. */
 enum { TXN_HINT_INDEXES_MOVE = 1 };
 /* As a flag of the only WRITE in a combined request, the first asks for an insert permit (W13). The
- * second is the hint that grants it. Both need INSERT_PERMIT_LEVEL. */
+ * second is the hint that grants it. */
 enum { TXN_WRITE_WANTS_PERMIT = 1, TXN_HINT_PERMIT = 2 };
 
 /* With this flag in the body of a COMMIT or PREPARE, a timestamp (u64) precedes the change set. The
- * leader answers TXN_REFUSED instead of choosing a larger one (U8). It needs LEASED_KEY_LEVEL. */
+ * leader answers TXN_REFUSED instead of choosing a larger one (U8). */
 enum { TXN_COMMIT_HAS_DEADLINE = 0x10000 };
 
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
-/* This mode of a TXN_OP_LOCK is one step of kv_follow_key, and needs FOLLOW_KEY_LEVEL. n_rows is 0.
+/* This mode of a TXN_OP_LOCK is one step of kv_follow_key. n_rows is 0.
  * The shard, the key, `until` (u64), whether the row has arrived there at read_ts (u8), and the
  * sequence number of that move (u32, 0 if unknown) follow. The answer is a result (u8), the time
  * (u64) and sequence number (u32) of a move, and the new key or the row. */
@@ -158,7 +157,6 @@ enum txn_status {
     TXN_MOVED,     /* Nothing was done, and the keys must be routed again (ranges.md, N4). */
 };
 
-/* Earlier releases send zero and ignore these flags, so a flag may only refine a request. */
 enum txn_call_flags {
     TXN_CALL_SAME_ROW = 1, /* LOCK: kv_lock_request.same_row */
     /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
@@ -166,7 +164,7 @@ enum txn_call_flags {
     TXN_CALL_ASKS_REMOVED = 2,
     /* The gateway no longer logs the transaction's locks in this group (failover.md, G6). */
     TXN_CALL_UNLOGGED = 4,
-    /* SCAN, READ_INDEX: any replica may answer (nearest_replica.h). This needs REGION_LEVEL. */
+    /* SCAN, READ_INDEX: any replica may answer (nearest_replica.h). */
     TXN_CALL_AT_REPLICA = 8,
     /* LOCK: the keys are followed by the columns (u64) whose long values the sender ignores. */
     TXN_CALL_UNREAD_COLUMNS = 0x10,
@@ -174,23 +172,22 @@ enum txn_call_flags {
      * kv_lock_request.skips_rewritten. */
     TXN_CALL_SKIPS_REWRITTEN = 0x20,
     /* LOCK: n_rows is 0, and pairs of shard and key follow it. The answer has a byte for each pair,
-     * which is 1 if another transaction has written the row. Earlier releases answer nothing. */
+     * which is 1 if another transaction has written the row. */
     TXN_CALL_FINDS_WRITERS = 0x40,
-    /* The body starts with buffered writes (txn_operation.h). Sent only at cluster level 10. */
+    /* The body starts with buffered writes (txn_operation.h). */
     TXN_CALL_WITH_WRITES = 0x100,
     /* LOCK: the statement will write the rows, and may buffer that. WRITE: it was buffered. */
     TXN_CALL_FOR_WRITE = 0x200,
-    /* The next two flags change the format of a LOCK and need KV_LEVEL_ROUND_TRIPS. With the first,
+    /* The next two flags change the format of a LOCK. With the first,
      * the body is a sequence of sized LOCK bodies, and the answer is OK, GONE or SKIPPED for each
      * key (kv_lock_keys). With both, CHANGED and the row take the place of OK. */
     TXN_CALL_KEY_LISTS = 0x400,
     TXN_CALL_WITH_ROWS = 0x800,
     /* COMMIT, PREPARE, PARK: the leader answers BUSY after txn_call_expiry (R20). */
     TXN_CALL_EXPIRES = 0x1000,
-    /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. This needs
-     * LOCK_RECHECK_LEVEL. */
+    /* LOCK: TXN_CALL_FOR_WRITE does not apply to CHANGED and MOVED rows. */
     TXN_CALL_UNLESS_CHANGED = 0x2000,
-    /* SCAN: the body is a list of scans (txn_scan_list.h). This needs SCAN_LIST_LEVEL. */
+    /* SCAN: the body is a list of scans (txn_scan_list.h). */
     TXN_CALL_SCAN_LIST = 0x80,
     /* No other request of the session waits for a lock while this one does (L5). */
     TXN_CALL_ONLY_WAIT = 0x4000,

@@ -20,7 +20,7 @@ void txn_command_begin(struct buf *out, const struct txn_command *command, const
     buf_put_u8(out, COMMAND_FORMAT);
     buf_put_u8(out, command->kind);
     buf_put_le16(out, command->flags);
-    buf_put_le32(out, command->generation);
+    buf_put_le32(out, TXN_RESERVED);
     kv_txn_id_put(out, &command->txn);
     buf_put_le64(out, command->session);
     buf_put_le32(out, command->epoch);
@@ -85,7 +85,7 @@ bool txn_command_decode(const uint8_t *bytes, size_t size, struct txn_command *o
     uint8_t format = buf_take_u8(&in);
     c.kind = buf_take_u8(&in);
     c.flags = buf_take_le16(&in);
-    c.generation = buf_take_le32(&in);
+    (void)buf_take_le32(&in); /* TXN_RESERVED */
     c.txn = kv_txn_id_take(&in);
     c.session = buf_take_le64(&in);
     c.epoch = buf_take_le32(&in);
@@ -254,7 +254,7 @@ void txn_answer_put(struct buf *out, const struct txn_answer *answer)
     buf_put_u8(out, answer->verdict);
     buf_put_le32(out, answer->epoch);
     buf_put_le64(out, answer->ts);
-    buf_put_le32(out, answer->generation);
+    buf_put_le32(out, TXN_RESERVED);
     buf_put_le64(out, answer->first);
     buf_put_le16(out, answer->n_groups);
     for (uint32_t i = 0; i < answer->n_groups; i++)
@@ -267,7 +267,7 @@ bool txn_answer_decode(const uint8_t *bytes, size_t size, struct txn_answer *out
     out->verdict = buf_take_u8(&in);
     out->epoch = buf_take_le32(&in);
     out->ts = buf_take_le64(&in);
-    out->generation = buf_take_le32(&in);
+    (void)buf_take_le32(&in); /* TXN_RESERVED */
     out->first = buf_take_le64(&in);
     out->n_groups = buf_take_le16(&in);
     if (out->n_groups > TXN_GROUPS_MAX)

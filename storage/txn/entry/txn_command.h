@@ -2,7 +2,7 @@
  *
  * Every entry starts with (little endian)
  *
- *      0  u8 format (1)     1  u8 kind         2  u16 flags       4  u32 generation
+ *      0  u8 format (1)     1  u8 kind         2  u16 flags       4  u32 TXN_RESERVED
  *      8  u32 gateway      12  u32 boot epoch 16  u64 number of the transaction
  *     24  u64 session      32  u32 staging epoch                  36  u32 anchor group
  *     40  u64 ts           48  u64 stamp      56  u16 n_groups    58  u16 zero   60  u32 n_items
@@ -19,7 +19,7 @@
  *             | u8 what + 0x80 (+ 0x40 if at_anchor), gateway, boot epoch, the number rotated left
  *               by 8 bits (varints), and for a resolve: epoch, anchor (varints), u64 ts (0: abort)
  *
- * From level 14 on, a finish can have the second, compact form, and resolves can precede a command:
+ * A finish can have the second, compact form, and resolves can precede a command:
  *
  *      0  u8 format (2)     1  u8 kind (FINISH)     2  varint count, finish x count (sized),
  *                                                      then a command of format 1, or nothing
@@ -27,13 +27,13 @@
  * A prepared row set is kept in the state store as the very bytes of its PREPARE entry, and behind
  * them the lowest timestamp it was ever prepared at (u64).
  *
- *     answer := u8 verdict, u32 epoch, u64 ts, u32 generation, u64 first, u16 n_groups,
+ *     answer := u8 verdict, u32 epoch, u64 ts, u32 TXN_RESERVED, u64 first, u16 n_groups,
  *               u32 x n_groups
  *
  * State store: first byte of the key, then the transaction (gateway, boot epoch, number, big
  * endian):
  *     'P' prepared rows     'R' record (anchor)     'M' resolve marker     'F' forbid
- *     'S' + gateway, boot epoch, slot: outcome      'G' generation         'I' next storage id
+ *     'S' + gateway, boot epoch, slot: outcome      'I' next storage id
  *     'B' + storage: bulk rows of a running transaction    'H' rows held in a side tablet
  *     'K' locks kept over a change of leader: the bytes of their KEEP entry
  *     'A', 'D': the holds of backups, and the drops that they defer (txn_hold.h)
@@ -77,14 +77,14 @@ enum txn_kind {
     TXN_SPILL_DROP, /* they go again: nobody will commit them */
     TXN_SETTLE,     /* after its commit: spilled rows into their tablets */
     TXN_KEEP,       /* locks that stay when the leader changes */
-    TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). Level 10. */
-    TXN_STAGE,      /* Acts on the staged tablets of a job (txn_stage.h). Level 13. */
-    TXN_HOLD,       /* Writes a hold of a backup (txn_hold.h). Level 13. */
-    TXN_CHUNK,      /* Stores a part of a change set (txn_journal.h). Level 13. */
-    TXN_TRIM,       /* Drops old segments of the change journal. Level 13. */
-    TXN_FENCE,      /* Sets the fences of gateways (txn_fence.h). Level 14. */
-    TXN_RANGE,      /* Splits, merges or moves key ranges (txn_range.h). Level 15. */
-    TXN_ENLIST,     /* Adds a group to the change journal (txn_journal.h). Level 15. */
+    TXN_LEASE,      /* Writes or removes the 'L' key of a table (read_leases.h). */
+    TXN_STAGE,      /* Acts on the staged tablets of a job (txn_stage.h). */
+    TXN_HOLD,       /* Writes a hold of a backup (txn_hold.h). */
+    TXN_CHUNK,      /* Stores a part of a change set (txn_journal.h). */
+    TXN_TRIM,       /* Drops old segments of the change journal. */
+    TXN_FENCE,      /* Sets the fences of gateways (txn_fence.h). */
+    TXN_RANGE,      /* Splits, merges or moves key ranges (txn_range.h). */
+    TXN_ENLIST,     /* Adds a group to the change journal (txn_journal.h). */
     TXN_KIND_LAST = TXN_ENLIST,
 };
 
@@ -112,10 +112,10 @@ enum txn_flag {
     TXN_LAST = 4,          /* SETTLE: nothing is left in the side tablet */
     TXN_FREES = 8,         /* COMMIT, PREPARE: storages go with it; a full disk takes it if small */
     TXN_GATES = 16,        /* KEEP: table locks; COMMIT, PREPARE: they are named */
-    TXN_ANNEXES = 32,      /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
-    TXN_VERSIONS = 64,     /* BULK: the rows have commit timestamps (txn_copy.h). Level 11 */
-    TXN_CHANGE_SET = 128,  /* COMMIT, PREPARE: a change set is filed here. Level 13 */
-    TXN_ADDS = 256,        /* KEEP: the items follow those of the replaced value. Level 14 */
+    TXN_ANNEXES = 32,      /* SPILL: it may fill some; the last SETTLE: some are adopted */
+    TXN_VERSIONS = 64,     /* BULK: the rows have commit timestamps (txn_copy.h) */
+    TXN_CHANGE_SET = 128,  /* COMMIT, PREPARE: a change set is filed here */
+    TXN_ADDS = 256,        /* KEEP: the items follow those of the replaced value */
     TXN_FLAGS_KNOWN = 511, /* an entry with others is a later version's */
 };
 
@@ -126,7 +126,7 @@ enum txn_verdict {
     TXN_PREPARED, /* at ts under epoch */
     TXN_STAGING,  /* the record says: undecided, epoch and groups */
     TXN_FORBIDDEN,
-    TXN_STALE, /* another generation is in force */
+    TXN_STALE, /* the entry was built from a state that has changed since */
     TXN_NEWER, /* a prepare or record of a newer staging epoch stands */
     TXN_GONE,  /* the session has gone on: aborted if it is still prepared anywhere */
     TXN_DONE,  /* FINISH, BULK, GC, ALLOC */
@@ -142,10 +142,10 @@ enum txn_finish_what {
 
 /* The mode of a CREATE's item. */
 enum txn_made {
-    TXN_MADE_UNNOTED = KV_LOCK_UPDATE, /* as programs of level 1 write it: leaves no 'Y' */
+    TXN_MADE_UNNOTED = KV_LOCK_UPDATE, /* only in logs of store format 1: leaves no 'Y' */
     TXN_MADE,           /* This value and the next ones have the order of enum lock_creation. */
     TXN_MADE_REWRITTEN, /* its rows were in another storage before */
-    TXN_MADE_FROZEN,    /* Older snapshots read it as of its creation (FROZEN_TABLE_LEVEL). */
+    TXN_MADE_FROZEN,    /* Older snapshots read it as of its creation. */
 };
 
 struct txn_item {
@@ -168,10 +168,13 @@ struct txn_finish {
     hlc_time ts;
 };
 
+/* The first fills four bytes of entries, requests and answers, and release 0.15 refuses a commit
+ * with any other value. A gateway prepares only once, in the first epoch. */
+enum { TXN_RESERVED = 1, TXN_FIRST_EPOCH = 1 };
+
 struct txn_command {
     uint8_t kind;
     uint16_t flags;
-    uint32_t generation;
     struct kv_txn_id txn;
     uint64_t session;
     uint32_t epoch;
@@ -189,7 +192,7 @@ struct txn_command {
 
 enum { TXN_COMMAND_HEADER = 64, TXN_GROUPS_MAX = 1 + PLACE_DATA_GROUPS_MAX };
 
-/* From EARLY_PREPARE_LEVEL on, this bit marks a group in the list of a PREPARE, a record or an
+/* This bit marks a group in the list of a PREPARE, a record or an
  * answer. The group had prepared before the record was written (transactions.md, C11). */
 enum { TXN_GROUP_EARLY = 0x8000 };
 _Static_assert((int)TXN_GROUPS_MAX < (int)TXN_GROUP_EARLY, "the bit is not part of a group ID");
@@ -214,7 +217,7 @@ void txn_item_put(struct buf *out, const struct txn_item *item);
 size_t txn_item_begin(struct buf *out, const struct txn_item *item);
 bool txn_item_take(struct buf_reader *in, struct txn_item *item);
 void txn_finish_put(struct buf *out, const struct txn_finish *finish);
-/* Needs COMMIT_NOTICE_LEVEL. It omits the session, which no replica uses. */
+/* It omits the session, which no replica uses. */
 void txn_finish_put_compact(struct buf *out, const struct txn_finish *finish);
 bool txn_finish_take(struct buf_reader *in, struct txn_finish *finish);
 /* Returns whether resolves may precede this command in its log entry. */
@@ -228,7 +231,6 @@ struct txn_answer {
     uint8_t verdict; /* enum txn_verdict */
     uint32_t epoch;
     hlc_time ts;
-    uint32_t generation;
     uint64_t first; /* ALLOC, and a repeated BULK */
     hlc_time young; /* when the newest storage appeared that the entry made; not among its bytes */
     uint16_t n_groups;
@@ -244,7 +246,7 @@ bool txn_answer_decode(const uint8_t *bytes, size_t size, struct txn_answer *out
 
 enum { TXN_KEY_MAX = 17 };
 
-/* From level 14 on, the `session` of a BULK entry is a receipt that makes it idempotent: an
+/* The `session` of a BULK entry is a receipt that makes it idempotent: an
  * increasing number, the sender's lane, and a bit that says that no key existed. A lane has one
  * request in flight. The answer to a repeated entry has the lane's last receipt in `first`. */
 enum { TXN_BULK_LANES = 16, TXN_RECEIPT_ALL_NEW = 1 };

@@ -6,35 +6,6 @@
 
 enum { TS_BYTES = 8, ORIGIN_HEAD_BYTES = 16 };
 
-void txn_copy_begin(struct buf *out, const struct kv_txn_id *txn, uint32_t filling,
-                    const struct kv_schema *target)
-{
-    struct txn_command head = {
-        .kind = TXN_BULK, .flags = TXN_VERSIONS, .txn = *txn, .epoch = filling};
-    struct buf schema = {0};
-    kv_schema_encode(target, &schema);
-    txn_command_begin(out, &head, NULL);
-    txn_item_put(out, &(struct txn_item){.storage = target->id,
-                                         .op = LOCK_OP_CREATE,
-                                         .data = schema.data,
-                                         .data_len = (uint32_t)schema.len});
-    buf_done(&schema);
-}
-
-void txn_copy_put_version(struct buf *out, storage_id target, uint16_t shard,
-                          const struct history_version *version)
-{
-    struct txn_item item = {.storage = target,
-                            .shard = shard,
-                            .op = version->kind == HISTORY_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE,
-                            .key = version->key,
-                            .key_len = (uint32_t)version->key_len};
-    size_t begun = txn_item_begin(out, &item);
-    buf_put_le64(out, version->ts);
-    buf_put(out, version->row, version->row_len);
-    buf_end_sized(out, begun);
-}
-
 void txn_copy_put_end(struct buf *out, storage_id target, hlc_time complete_from, uint8_t made,
                       const struct txn_copy_origin *origin)
 {

@@ -1,7 +1,7 @@
 /* txn_copy.h: the log entries with which resharding copies row versions (resharding.md, T6 to T10).
  *
- * They are TXN_BULK entries with the flag TXN_VERSIONS, and need KV_LEVEL_SCALE_OUT. The first item
- * creates the tablets. Each further item is one of these:
+  * A job's entries (txn_stage.h) have these items. So have TXN_BULK entries with the flag
+ * TXN_VERSIONS, which release 0.15 writes, after a first item that creates the tablets.
  *
  *     PUT, DELETE  data := u64 commit timestamp, row
  *     NONE         data := u64 complete_from, origin; mode is an enum txn_made
@@ -26,12 +26,6 @@ struct txn_copy_origin {
     const uint8_t *groups; /* The source's Raft groups, as little-endian u32 values. */
 };
 
-/* Begins an entry of the copy round `filling`. The caller then sets the number of items, which
- * includes the one that this function writes. */
-void txn_copy_begin(struct buf *out, const struct kv_txn_id *txn, uint32_t filling,
-                    const struct kv_schema *target);
-void txn_copy_put_version(struct buf *out, storage_id target, uint16_t shard,
-                          const struct history_version *version);
 void txn_copy_put_end(struct buf *out, storage_id target, hlc_time complete_from, uint8_t made,
                       const struct txn_copy_origin *origin);
 

@@ -1,6 +1,5 @@
-/* txn_counter_call.h: the body of a TXN_OP_COUNTER request and of its answer (kv_counter.h). Both
- * exist from cluster version 10 on. TXN_COUNTER_EXTEND and KV_COUNTER_BLOCKED need
- * COUNTER_WAIT_LEVEL. Integers are little endian.
+/* txn_counter_call.h: the body of a TXN_OP_COUNTER request and of its answer (kv_counter.h).
+ * Integers are little endian.
  *
  *     request   0  u8 kind      1  u8 cycle       2  u8 is_called   3  i64 increment
  *              11  i64 min     19  i64 max       27  u64 wanted    35  i64 last

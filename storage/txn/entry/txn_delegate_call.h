@@ -1,5 +1,5 @@
 /* txn_delegate_call.h: the body of a TXN_OP_DELEGATE request and of its answer (kv_delegate.h).
- * Both exist from cluster version 14 on. Integers are little endian, and a state is an i64 value
+ * Integers are little endian, and a state is an i64 value
  * followed by the u8 is_called.
  *
  *     request   0  u8 kind        1  u8 cycle       2  u8 continues   3  u32 sequence

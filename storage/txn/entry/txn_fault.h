@@ -15,27 +15,27 @@ enum txn_fault {
     TXN_FAULT_OUTCOME_UNCHECKED =
         1 << 6, /* commit and prepare entries do not look for their own outcome */
     TXN_FAULT_ABORT_EARLY = 1 << 7, /* a refused commit is reported as aborted without asking */
-    TXN_FAULT_LOCKS_UNCHECKED =
-        1 << 8, /* commit and prepare do not ask whether the locks still stand */
+    /* Commit and prepare do not ask whether the locks still stand, and no leader restores them. */
+    TXN_FAULT_LOCKS_UNCHECKED = 1 << 8,
     TXN_FAULT_NEWER_UNCHECKED = 1 << 9, /* a lock does not look for newer versions */
     TXN_FAULT_NO_RESTART =
         1 << 10, /* who was prepared below T and came out above it is passed over */
-    TXN_FAULT_LOST_SPILL = 1 << 11,       /* a batch of spilled rows is counted and not kept */
-    TXN_FAULT_SPILL_UNSEEN = 1 << 12,     /* nobody looks for the locks of spilled rows */
-    TXN_FAULT_PREPARED_DROPPED = 1 << 13, /* a new leader forgets prepared locks */
-    TXN_FAULT_VOID_KEPT = 1 << 14,        /* rolled back rows are committed */
-    TXN_FAULT_KEPT_DROPPED = 1 << 15,     /* a new leader forgets kept locks */
-    TXN_FAULT_GATES_IN_MEMORY = 1 << 16,  /* apply of table locks keeps nothing */
-    TXN_FAULT_WRITERS_PASSED = 1 << 17,   /* a table lock does not wait for who has written */
+    TXN_FAULT_LOST_SPILL = 1 << 11,         /* a batch of spilled rows is counted and not kept */
+    TXN_FAULT_SPILL_UNSEEN = 1 << 12,       /* nobody looks for the locks of spilled rows */
+    TXN_FAULT_PREPARED_DROPPED = 1 << 13,   /* a new leader forgets prepared locks */
+    TXN_FAULT_VOID_KEPT = 1 << 14,          /* rolled back rows are committed */
+    TXN_FAULT_KEPT_DROPPED = 1 << 15,       /* a new leader forgets kept locks */
+    TXN_FAULT_GATES_IN_MEMORY = 1 << 16,    /* apply of table locks keeps nothing */
+    TXN_FAULT_WRITERS_PASSED = 1 << 17,     /* a table lock does not wait for who has written */
     TXN_FAULT_COPY_KEEPS_DELETED = 1 << 18, /* rows deleted beside a copy stay in it */
     TXN_FAULT_HISTORY_UNWAITED = 1 << 19,   /* a backup reads past commits that are under way */
     TXN_FAULT_MARKS_FORGIVEN = 1 << 20,     /* who has lost his marks with a leader goes on */
     TXN_FAULT_STAMPS_UNAWAITED = 1 << 21,   /* a larger stamp is judged beside a smaller one */
-    TXN_FAULT_CLAIM_UNSEEN = 1 << 22, /* nobody meets the rows on their way to a side tablet */
-    TXN_FAULT_HEIR_RELEASES = 1 << 23, /* an heir that fails lets the parked locks go */
-    TXN_FAULT_ADOPTS_VOID = 1 << 24,   /* an annex is adopted with rows that were rolled back */
-    TXN_FAULT_ADOPTS_OUTDATED = 1 << 25, /* ... with rows that were written again */
-    TXN_FAULT_TRAIL_UNREAD = 1 << 26, /* a reading does not wait for its own rows that trail */
+    TXN_FAULT_CLAIM_UNSEEN = 1 << 22,     /* nobody meets the rows on their way to a side tablet */
+    TXN_FAULT_HEIR_RELEASES = 1 << 23,    /* an heir that fails lets the parked locks go */
+    TXN_FAULT_ADOPTS_VOID = 1 << 24,      /* an annex is adopted with rows that were rolled back */
+    TXN_FAULT_ADOPTS_OUTDATED = 1 << 25,  /* ... with rows that were written again */
+    TXN_FAULT_TRAIL_UNREAD = 1 << 26,     /* a reading does not wait for its own rows that trail */
     TXN_FAULT_GATEWAY_UNFENCED = 1 << 27, /* Locks that a leader has dropped are restored (G4). */
     TXN_FAULT_STALE_GRANT_ACCEPTED = 1 << 28, /* A deposed leader's response counts (G3). */
 };

@@ -1,5 +1,5 @@
 /* txn_gaps.h: the gaps of a group, which are the ranges of timestamps above its garbage collection
- * threshold at which it refuses reads (transactions.md, R28). They need VERSION_GAPS_LEVEL.
+ * threshold at which it refuses reads (transactions.md, R28).
  *
  * A table or an index can have further gaps of its own (R33).
  *

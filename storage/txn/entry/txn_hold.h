@@ -2,7 +2,7 @@
  *
  * A TXN_HOLD entry has the hold's lifetime in seconds as its epoch, and a hold
  * (base/encoding/history_hold.h) in place of items. If its session is TXN_HOLD_INHERITED, it has
- * the values of the system group's 'A' keys instead, and needs KV_RANGE_LEVEL. The state store has
+ * the values of the system group's 'A' keys instead. The state store has
  * these keys:
  *
  *     'A' + id        the hold, then u64 timestamp of its expiry

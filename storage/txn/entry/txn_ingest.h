@@ -5,8 +5,8 @@
  * rewritten after the commit. Most rows of a large transaction, however, are written only once.
  * These go to an ingest tablet, which has the same columns and key as the target tablet. There is
  * one ingest tablet per target tablet. After the commit, every replica moves the files of each
- * ingest tablet into its target (storage/lsm/lsm_ingest.h). The rules are in transactions.md, B9 to
- * B12.
+ * ingest tablet into its target (storage/lsm/transfer/lsm_ingest.h). The rules are in
+ * transactions.md, B9 to B12.
  *
  * Ingest tablet n, counted from 1, is shard n of the spill tablet's physical table. The
  * transaction's 'H' record in the state store lists them. The metadata that a spill tablet stores

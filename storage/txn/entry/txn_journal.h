@@ -20,7 +20,7 @@
  *
  *     'Z'                          struct txn_journal (u64 each), without its last two members
  *                                  while own_count is 0
- *     'ZG'                         the list, from JOURNAL_GROUPS_LEVEL on
+ *     'ZG'                         the list
  *     'ZL', 'ZO'                   ledgers (txn_ledger.h)
  *     'X' + segment                struct txn_segment without its number (u64 each)
  *     'W' + transaction + segment  a pin, without a value
@@ -57,12 +57,10 @@ enum txn_journal_request {
      * each), if it is closed. */
     JOURNAL_TOTAL,
     JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
-    /* A physical table, or 0 (u64). Response: a timestamp at or above all commits (u64), and from
-     * JOURNAL_GROUPS_LEVEL on, whether a change set is being committed (u8) and the table's last
-     * write (u64). The group's own ledgers follow. */
+    /* A physical table, or 0 (u64). Response: a timestamp at or above all commits (u64), whether a
+     * change set is being committed (u8) and the table's last write (u64). The group's own ledgers
+     * follow. */
     JOURNAL_LAST_COMMIT,
-
-    /* The remaining requests need JOURNAL_GROUPS_LEVEL. */
 
     /* group (u64). Response: a timestamp above all that were closed without that group (u64). */
     JOURNAL_ENLIST,

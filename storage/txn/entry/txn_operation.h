@@ -8,7 +8,6 @@
  *     operation := op, isolation (u8) flags, number, seq, read_ts (varints) body (sized)
  *     buffered writes := lock epoch, incarnation (varints) list of operations (sized)
  *
- * Both forms require cluster level KV_LEVEL_ROUND_TRIPS.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_OPERATION_H
 #define CAIRN_STORAGE_TXN_TXN_OPERATION_H

@@ -1,6 +1,6 @@
 /* txn_range.h: the log entries and the replicated state of key ranges (ranges.md).
  *
- * A TXN_RANGE entry needs KV_RANGE_LEVEL. Its `session` is an enum txn_range_step, and a move takes
+ * The `session` of a TXN_RANGE entry is an enum txn_range_step, and a move takes
  * the place of its items:
  *
  *     move := source, target, release index, epoch, count, tree x count, history (sized)

@@ -1,5 +1,5 @@
 /* txn_read_index.h: the messages of TXN_OP_READ_INDEX, with which a replica asks its leader for
- * closed timestamps and read leases (transactions.md, F1). It needs KV_LEVEL_ROUND_TRIPS.
+ * closed timestamps and read leases (transactions.md, F1).
  *
  *     request   flags (u8), the log index of the last response that the sender has stored (u64),
  *               number of tables (u8), table (u64) x n, the body of a TXN_OP_OPEN
@@ -14,9 +14,9 @@ enum txn_read_index_flags {
     READ_INDEX_OPENS = 1,  /* The request also acquires a snapshot, as TXN_OP_OPEN does. */
     READ_INDEX_LEASES = 2, /* The sender asks for read leases on the tables. */
     /* With READ_INDEX_OPENS, the sender asks for the lowest timestamp that can be its snapshot
-     * (F10). This needs KV_LEVEL_LIVE_DATA. */
+     * (F10). */
     READ_INDEX_FLOOR = 4,
-    /* With READ_INDEX_LEASES, they are the leases of reference tables. This needs REGION_LEVEL. */
+    /* With READ_INDEX_LEASES, they are the leases of reference tables. */
     READ_INDEX_REFERENCES = 8,
 };
 

@@ -1,6 +1,6 @@
 /* txn_stage.h: the log entries and the replicated state of staged tablets (storage/kv_stage.h).
  *
- * A TXN_STAGE entry needs KV_LEVEL_LIVE_DATA. Its transaction ID has the gateway 0, the runner's
+ * The transaction ID of a TXN_STAGE entry has the gateway 0, the runner's
  * epoch as the boot epoch, and the job as the number. `epoch` is the round, and `session` is an
  * enum txn_stage_op. Each item names a physical table. The one item of a write is followed by row
  * versions up to the end of the entry:
@@ -30,8 +30,8 @@ enum txn_stage_op {
     TXN_STAGE_SEAL, /* It precedes the adoption. An item with data ends a copy (txn_copy.h). */
     TXN_STAGE_DROP,
     TXN_STAGE_CLOSE,
-    TXN_STAGE_HOLD,        /* The entry's `ts` is a hold on the whole group. */
-    TXN_STAGE_HOLD_TABLES, /* It replaces TXN_STAGE_HOLD from TABLE_HOLD_LEVEL on. */
+    TXN_STAGE_HOLD, /* The entry's `ts` holds the whole group. Only old logs have it. */
+    TXN_STAGE_HOLD_TABLES,
 };
 
 /* Begins an entry with one item. */

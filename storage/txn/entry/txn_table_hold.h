@@ -1,5 +1,5 @@
 /* txn_table_hold.h: the holds with which jobs keep old row versions of single tables
- * (resharding.md, T15). They need TABLE_HOLD_LEVEL.
+ * (resharding.md, T15).
  *
  * The garbage collection threshold of a table is the lowest of its group's threshold and its holds.
  * It never falls, because a hold is never set below it. The gaps of a table are its own and its

@@ -175,15 +175,14 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
     if (mode < KV_LOCK_NO_KEY_UPDATE || !kv_group_needs_message(txn->kv, group))
         return 0;
 
-    bool is_enabled = OPTIMIZATION(buffered_writes) && !txn->ssi.is_requested &&
-                      store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
+    bool is_enabled = OPTIMIZATION(buffered_writes) && !txn->ssi.is_requested;
     bool is_ordinary_table = table->id == table->home && table->id >= PLACE_SYSTEM_STORAGES &&
                              !kv_txn_private(txn, table->id);
     if (!is_enabled || !is_ordinary_table || !statement_writes(txn, table->id))
         return 0;
 
     bool may_wait_again = read && txn->statement.expects_further_waits;
-    if (may_wait_again && store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
+    if (may_wait_again)
         return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
     return TXN_CALL_FOR_WRITE;
 }

@@ -32,7 +32,7 @@ static int send_with_receipt(struct task *task, struct kv_txn *txn, struct txn_c
                              struct txn_result *result, struct err *err)
 {
     uint32_t lane = (uint32_t)__builtin_ctz(~(uint32_t)txn->created.busy_bulk_lanes);
-    if (lane >= TXN_BULK_LANES || store_level(txn->kv->store) < LOCK_RECLAIM_LEVEL)
+    if (lane >= TXN_BULK_LANES)
         return txn_send(task, txn->kv, call, false, result, err);
     txn->created.busy_bulk_lanes |= 1u << lane;
     call->session = TXN_RECEIPT(++txn->created.bulk_request_count, lane);
@@ -47,7 +47,7 @@ static int send_with_receipt(struct task *task, struct kv_txn *txn, struct txn_c
 
 /* The tablets are made as the storage was created: what was changed since may be rolled back, the
  * commit brings what stays. */
-int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct kv_private *p,
+int kv_bulk_send(struct task *task, struct kv_txn *txn, const struct kv_private *p,
                  struct kv_bulk *bulk, uint8_t *results, struct err *err)
 {
     const struct kv_schema *schema = p->schema;
@@ -64,7 +64,7 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     buf_put_varint(&body, bulk->n);
     buf_put_sized(&body, bytes.data, bytes.len);
     buf_put(&body, bulk->body.data, bulk->body.len);
-    kv_txn_call_init(txn, NULL, op, bulk->group, &call);
+    kv_txn_call_init(txn, NULL, TXN_OP_BULK, bulk->group, &call);
     /* The task's own deadline ends the wait. A call's time counts from the start of the core's
      * turn: it would be over a little earlier, and look like a leader that went. */
     if (task->deadline <= call.deadline_ns)
@@ -177,11 +177,11 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
         put_bulk_row(write, &values, i, shard, bulk);
         code = kv_check_row_size(bulk->body.len - before, err);
         if (!code && bulk->body.len >= (size_t)OPTIMIZATION(bulk_request_bytes))
-            code = kv_bulk_send(task, txn, TXN_OP_BULK, p, bulk, results, err);
+            code = kv_bulk_send(task, txn, p, bulk, results, err);
     }
     for (uint32_t i = 0; i < n; i++) {
         if (!code && bulks[i].n)
-            code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulks[i], results, err);
+            code = kv_bulk_send(task, txn, p, &bulks[i], results, err);
         buf_done(&bulks[i].body);
     }
     kv_journal_watch_count(txn, write, code ? NULL : results);

@@ -24,18 +24,14 @@ bool kv_serial_has_written(const struct kv_txn *txn)
     return txn->writes.table_bits || txn->commit.drops;
 }
 
-int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, struct err *err)
+void kv_serial_begin(struct kv_txn *txn, uint32_t n_groups)
 {
-    if (store_level(txn->kv->store) < KV_LEVEL_GRANTS &&
-        kv_level_known(task, txn->kv, KV_LEVEL_GRANTS, "use SERIALIZABLE", err))
-        return err->code;
     if (!txn->ssi.serial) {
         txn->ssi.serial = arena_new(&txn->arena, struct kv_serial);
         txn->ssi.serial->move_count = kv_range_move_count(txn->kv);
     }
     kv_serial_reserve(txn, n_groups);
     txn->options.isolation = KV_SERIALIZABLE;
-    return 0;
 }
 
 void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups)

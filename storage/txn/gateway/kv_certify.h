@@ -30,8 +30,7 @@ struct kv_serial {
 
 /* Sets up the transaction's SERIALIZABLE state for `n_groups` Raft groups. Must be called before
  * the snapshot is acquired from these groups. */
-int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups,
-                    struct err *err) MUST_CHECK;
+void kv_serial_begin(struct kv_txn *txn, uint32_t n_groups);
 /* Records that the SERIALIZABLE transaction is about to read the table or index, on this node or in
  * a remote plan fragment. The Raft groups that store the table or index are then included in the
  * conflict check before the commit. */

@@ -28,8 +28,8 @@ int kv_send_changes(struct task *task, struct kv_txn *txn, struct err *err)
 static bool may_buffer(struct kv_txn *txn, uint32_t group, enum kv_buffering needed)
 {
     return txn->writes.buffering >= needed && OPTIMIZATION(buffered_writes) &&
-           !txn->ssi.is_requested && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
-           kv_group_is_remote(txn->kv, group) && kv_txn_part(txn, group)->incarnation;
+           !txn->ssi.is_requested && kv_group_is_remote(txn->kv, group) &&
+           kv_txn_part(txn, group)->incarnation;
 }
 
 static int send_if_full(struct task *task, struct kv_txn *txn, struct err *err)

@@ -49,14 +49,12 @@ struct commit {
     uint64_t session;
     uint64_t deadline_ns;
     struct kv_send_time sent_at;
-    uint32_t epoch;
     uint32_t anchor;
     uint32_t n;
     uint32_t early_count; /* This many leading groups prepare first, and do not decide (C11). */
     struct kv_part **parts;
     uint32_t *groups;
     struct prepare *prepares;
-    bool forces_stale; /* the next request to the last group names a wrong generation */
     bool sent;         /* something may have reached a log */
     uint8_t outcome;   /* TXN_COMMITTED, TXN_ABORTED; TXN_NONE while open */
     hlc_time ts;
@@ -76,15 +74,12 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
 {
     bool at_anchor = part->group == c->anchor;
     bool files = part->group == kv_change_set_group(c->txn);
-    assert(c->epoch && c->n && c->session);
+    assert(c->n && c->session);
     buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->commit.drops ? TXN_FREES : 0) |
                            (part->gated ? TXN_GATES : 0) | (files ? TXN_CHANGE_SET : 0) |
                            (c->txn->leased_keys ? TXN_COMMIT_HAS_DEADLINE : 0));
-    uint32_t heard = atomic_load(&c->txn->kv->generations[part->group]);
-    if (c->forces_stale && part == c->parts[c->n - 1])
-        heard = UINT32_MAX;
-    buf_put_le32(body, heard ? heard : 1);
-    buf_put_le32(body, c->epoch);
+    buf_put_le32(body, TXN_RESERVED);
+    buf_put_le32(body, TXN_FIRST_EPOCH);
     buf_put_le16(body, (uint16_t)(at_anchor ? c->n : 0));
     for (uint32_t i = 0; at_anchor && i < c->n; i++)
         buf_put_le32(body, c->groups[i] | (i < c->early_count ? TXN_GROUP_EARLY : 0));
@@ -123,7 +118,7 @@ static int send_request(struct task *task, struct commit *c, struct kv_part *par
     if (!code && result.status == TXN_OK &&
         !txn_answer_decode(result.body.data, result.body.len, answer))
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a commit is malformed");
-    if (!code && result.status == TXN_OK && answer->verdict != TXN_STALE)
+    if (!code && result.status == TXN_OK)
         lock_log_close(part);
     buf_done(&body);
     buf_done(&result.body);
@@ -195,25 +190,17 @@ static void commit_one(struct task *task, struct commit *c)
     txn_answer_init(&answer);
     struct err err;
     err_clear(&err);
-    for (uint32_t tries = 0; tries < 4; tries++) {
-        uint8_t status;
-        int code = send_commit(task, c, part, TXN_OP_COMMIT, &status, &answer, &err);
-        c->forces_stale = false;
-        if (!code && status == TXN_OK) {
-            if (answer.verdict == TXN_STALE) {
-                atomic_store(&c->txn->kv->generations[part->group], answer.generation);
-                continue;
-            }
-            if (answer.verdict == TXN_COMMITTED) {
-                decide(c, TXN_COMMITTED, answer.ts);
-                return;
-            }
-            if (answer.verdict == TXN_ABORTED || answer.verdict == TXN_FORBIDDEN)
-                decide(c, TXN_ABORTED, 0);
-        }
-        set_reason(c, status, &err);
-        break;
+    uint8_t status;
+    bool is_answered =
+        !send_commit(task, c, part, TXN_OP_COMMIT, &status, &answer, &err) && status == TXN_OK;
+    if (is_answered && answer.verdict == TXN_COMMITTED) {
+        decide(c, TXN_COMMITTED, answer.ts);
+        return;
     }
+
+    if (is_answered && (answer.verdict == TXN_ABORTED || answer.verdict == TXN_FORBIDDEN))
+        decide(c, TXN_ABORTED, 0);
+    set_reason(c, status, &err);
     if (c->outcome == TXN_NONE)
         ask_outcome(task, c);
 }
@@ -246,9 +233,9 @@ static void prepare_deciders(struct task *task, struct commit *c)
     (void)!task_group_wait(task, &children, &err); /* each says in its own struct how it went */
 }
 
-enum prepared { ALL_PREPARED, SOME_STALE, DECIDED, SOME_REFUSED };
+enum prepared { ALL_PREPARED, DECIDED, SOME_REFUSED };
 
-/* Judges the first `count` answers. *ts is the largest timestamp of this epoch's Prepares. */
+/* Judges the first `count` answers. *ts is the largest timestamp of the Prepares. */
 static enum prepared judge_prepares(struct commit *c, uint32_t count, hlc_time *ts)
 {
     enum prepared all = ALL_PREPARED;
@@ -260,12 +247,8 @@ static enum prepared judge_prepares(struct commit *c, uint32_t count, hlc_time *
             decide(c, TXN_COMMITTED, p->answer.ts); /* recovery was faster */
             return DECIDED;
         }
-        if (verdict == TXN_PREPARED && p->answer.epoch == c->epoch) {
+        if (verdict == TXN_PREPARED) {
             *ts = p->answer.ts > *ts ? p->answer.ts : *ts;
-        } else if (verdict == TXN_STALE) {
-            atomic_store(&c->txn->kv->generations[p->part->group], p->answer.generation);
-            if (all == ALL_PREPARED)
-                all = SOME_STALE;
         } else {
             set_reason(c, p->status, &p->err);
             all = SOME_REFUSED;
@@ -302,16 +285,13 @@ static enum prepared prepare_early(struct task *task, struct commit *c)
 static void commit_many(struct task *task, struct commit *c)
 {
     hlc_time ts = 0;
-    enum prepared got;
     for (uint32_t i = 0; i < c->n; i++)
         c->prepares[i] = (struct prepare){.c = c, .part = c->parts[i]};
-    do {
-        if (c->early_count && (got = prepare_early(task, c)) != ALL_PREPARED)
-            continue;
+    enum prepared got = c->early_count ? prepare_early(task, c) : ALL_PREPARED;
+    if (got == ALL_PREPARED) {
         prepare_deciders(task, c);
-        c->forces_stale = false;
         got = judge_prepares(c, c->n, &ts);
-    } while (got == SOME_STALE && c->epoch++ < 5);
+    }
     if (got == ALL_PREPARED)
         decide(c, TXN_COMMITTED, ts);
     else if (got != DECIDED)
@@ -321,7 +301,7 @@ static void commit_many(struct task *task, struct commit *c)
                          &(struct txn_decided){.txn = c->txn->id,
                                                .session = c->session,
                                                .anchor_group = c->anchor,
-                                               .epoch = c->epoch,
+                                               .epoch = TXN_FIRST_EPOCH,
                                                .outcome = c->outcome,
                                                .all = true,
                                                .may_announce = got == ALL_PREPARED,
@@ -585,12 +565,10 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     struct txn_result result = {0};
     *c = (struct commit){.txn = txn,
                          .session = kv_take_slot(txn->core),
-                         .epoch = 1,
                          .anchor = txn->anchor_group,
                          .n = 1,
                          .parts = &txn->parts,
-                         .groups = &txn->anchor_group,
-                         .forces_stale = OPTIMIZATION(commit_staged_again)};
+                         .groups = &txn->anchor_group};
     assert(txn->anchor_group == txn->writes.postponed->group && !txn->commit.has_begun &&
            !txn->ssi.serial);
     assert(!txn->commit.guard); /* This commit would not be confirmed (X3). */
@@ -614,7 +592,6 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
         err_set(&c->reason, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
     if (code || result.status == TXN_OK || c->reason.code) /* The response was not lost. */
         discount_wait(c, paused_us);
-    c->forces_stale = false;
     c->deadline_ns = now + TXN_COMMIT_NS;
     task_mask(task);
     settle_postponed(task, c, code, &result);
@@ -638,7 +615,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
         return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
 
-    struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
+    struct commit c = {.txn = txn};
     list_parts(&c);
     if (!c.n || txn->commit.doomed) {
         release_locks(task, txn, NULL, false);

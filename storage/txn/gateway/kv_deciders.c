@@ -91,9 +91,6 @@ struct placement_pin kv_deciders_pin(const struct kv_txn *txn, const uint32_t *g
 
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
 {
-    if (store_level(txn->kv->store) < EARLY_PREPARE_LEVEL)
-        return 0;
-
     /* The status promises whole tablespaces, so a commit within one needs less caution. */
     bool spans_tablespaces = has_several_tablespaces(txn->kv, groups, count);
     node_id first_region = find_critical_region(txn, groups[0], spans_tablespaces);

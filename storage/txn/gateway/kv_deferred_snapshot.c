@@ -10,7 +10,7 @@
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/group/txn_group.h"
-#include "storage/txn/leader/txn_first_scan.h"
+#include "storage/txn/leader/serve/txn_first_scan.h"
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
 {

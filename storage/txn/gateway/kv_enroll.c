@@ -116,7 +116,6 @@ void kv_serial_name_members(struct kv_txn *txn)
 int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct kv_serial *serial = txn->ssi.serial;
-    bool may_move = store_level(txn->kv->store) >= KV_RANGE_LEVEL;
     serial->has_fragments = true;
 
     /* Later moves carry the transaction along, and the responses reveal the earlier ones (N3). */
@@ -131,8 +130,6 @@ int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *er
 
         if (!n || !txn->snapshot.read_ts)
             return 0;
-        if (!may_move)
-            return kv_serial_enroll(task, txn, groups, n, err);
         if (fan_out(task, "kv_enroll", n, enroll_in, &(struct enrolling){txn, groups, true}, err))
             return err->code;
     }

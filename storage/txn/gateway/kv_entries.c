@@ -121,7 +121,7 @@ int kv_entries_load(struct task *task, struct kv_txn *txn, const struct kv_schem
         struct kv_entries head = route_entries(txn->kv, schema, &rest, &group);
         struct kv_bulk bulk = {group, head.count, positions + (entries->count - rest.count),
                                head.bytes};
-        code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulk, results, err);
+        code = kv_bulk_send(task, txn, p, &bulk, results, err);
         rest.count -= head.count;
         rest.bytes.data += head.bytes.len;
         rest.bytes.len -= head.bytes.len;

@@ -12,7 +12,7 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/gateway/kv_short_scan.h"
-#include "storage/txn/leader/txn_first_scan.h"
+#include "storage/txn/leader/serve/txn_first_scan.h"
 
 static bool has_one_remote_leaf(const struct kv_scan *scan)
 {
@@ -94,7 +94,7 @@ void kv_scan_lock_ahead(struct kv_scan *scan, enum kv_lock_mode mode, enum kv_wa
     bool needs_own_request = mode == KV_LOCK_KEY_SHARE && scan->read.isolation != KV_READ_COMMITTED;
     if (needs_own_request || !has_one_remote_leaf(scan) || scan->streams->pieces)
         return;
-    if (!OPTIMIZATION(locking_scan) || store_level(scan->kv->store) < KV_LEVEL_ROUND_TRIPS)
+    if (!OPTIMIZATION(locking_scan))
         return;
 
     scan->lock_ahead_mode = (uint8_t)mode;

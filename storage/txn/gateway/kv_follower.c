@@ -165,7 +165,7 @@ bool kv_follower_may_close(const struct kv_txn *txn, const struct kv_open_reques
     for (uint32_t i = 0; i < request->n_groups; i++)
         is_remote |=
             request->groups[i] != PLACE_SYSTEM_GROUP && kv_group_is_remote(kv, request->groups[i]);
-    if (!is_remote || store_level(kv->store) < KV_LEVEL_LIVE_DATA)
+    if (!is_remote)
         return false;
 
     /* Every group needs a replica on this node that has kept up. */

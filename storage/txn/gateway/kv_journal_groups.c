@@ -1,21 +1,15 @@
 /* kv_journal_groups.c: learns which groups have a change journal, and enlists further ones. */
 #include "storage/txn/gateway/kv_journal_groups.h"
 
-#include "base/cluster_version.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_regions.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/entry/txn_ledger.h"
 
 enum { GROUP_LISTED = 1, GROUP_WRITABLE = 2 };
-enum { PAUSE_MS_MAX = 32, LEVEL_POLLS_MAX = 300 };
+enum { PAUSE_MS_MAX = 32 };
 
 /* ---- what the node knows ---- */
-
-static bool allows_list(const struct kv *kv)
-{
-    return store_level(kv->store) >= JOURNAL_GROUPS_LEVEL;
-}
 
 static bool has_flags(const struct kv *kv, uint32_t group, uint8_t flags)
 {
@@ -69,7 +63,7 @@ uint32_t kv_journal_find_needed(const struct kv *kv, const struct kv_journal_res
 
 static bool may_file(const struct kv *kv, uint32_t group)
 {
-    return group <= PLACE_SYSTEM_GROUP || has_flags(kv, group, GROUP_WRITABLE) || !allows_list(kv);
+    return group <= PLACE_SYSTEM_GROUP || has_flags(kv, group, GROUP_WRITABLE);
 }
 
 /* Raises *group_count to the highest listed group. Returns false if the list is malformed. */
@@ -105,7 +99,7 @@ int kv_journal_fail_malformed(struct err *err)
 int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf *take_request,
                    uint64_t deadline_ns, struct kv_journal_response *out, struct err *err)
 {
-    bool wants_list = group == PLACE_SYSTEM_GROUP && allows_list(kv);
+    bool wants_list = group == PLACE_SYSTEM_GROUP;
     if (wants_list)
         take_request->data[0] |= JOURNAL_WITH_LIST;
 
@@ -198,27 +192,12 @@ static int enlist(struct task *task, struct kv *kv, uint32_t group, struct err *
     return code;
 }
 
-/* A node that has missed an upgrade must not take a later group for one of the base. */
-static int await_level(struct task *task, const struct kv *kv, uint32_t group, struct err *err)
-{
-    for (uint32_t polls = 0; !allows_list(kv) && !store_level_covers(kv->store, group); polls++) {
-        if (polls == LEVEL_POLLS_MAX)
-            return err_set(err, ERR_SERIALIZATION_FAILURE, "this node does not know group %u yet",
-                           group);
-        if (task_sleep(task, PAUSE_MS_MAX * TXN_MS, err))
-            return err->code;
-    }
-    return 0;
-}
-
 int kv_journal_enlist(struct task *task, struct kv *kv, uint32_t group, struct err *err)
 {
-    if (await_level(task, kv, group, err))
-        return err->code;
     return may_file(kv, group) ? 0 : enlist(task, kv, group, err);
 }
 
 int kv_journal_exempt_new_groups(struct task *task, struct kv *kv, struct err *err)
 {
-    return allows_list(kv) ? enlist(task, kv, PLACE_SYSTEM_GROUP, err) : 0;
+    return enlist(task, kv, PLACE_SYSTEM_GROUP, err);
 }

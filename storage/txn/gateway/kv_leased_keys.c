@@ -26,7 +26,7 @@ bool kv_may_check_leased_keys(const struct kv_txn *txn)
     /* The hidden retry of a failed commit does not expect a commit, so it takes locks. */
     bool is_only_statement = txn->writes.expects_commit && txn->statement.number == 1;
     return is_only_statement && txn->options.isolation == KV_READ_COMMITTED &&
-           OPTIMIZATION(leased_key_checks) && store_level(kv->store) >= LEASED_KEY_LEVEL;
+           OPTIMIZATION(leased_key_checks);
 }
 
 /* Returns whether a replica in this region has set a new deadline. */

@@ -43,8 +43,6 @@ int kv_own_rows_find(struct task *task, struct kv_txn *txn, const struct kv_read
     if (owns_all || !count || !read->has_writes ||
         !(txn->writes.table_bits & kv_txn_table_bit(schema)))
         return 0;
-    if (kv_level_known(task, txn->kv, OWN_ROWS_LEVEL, "use xmin as a transaction ID", err))
-        return err->code;
 
     struct kv_span *points = mem_zalloc(count, sizeof *points);
     for (uint32_t i = 0; i < count; i++)

@@ -85,7 +85,7 @@ static int join(struct task *task, struct kv_txn *txn, struct kv_private *table,
 
     if (announce(task, txn, table, &group, 1, err))
         return err->code;
-    return kv_bulk_send(task, txn, TXN_OP_BULK, table, &(struct kv_bulk){group}, NULL, err);
+    return kv_bulk_send(task, txn, table, &(struct kv_bulk){group}, NULL, err);
 }
 
 int kv_private_assign(struct task *task, struct kv_txn *txn, struct kv_private *table,

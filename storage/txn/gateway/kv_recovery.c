@@ -7,7 +7,7 @@
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/range_request.h"
 
-enum { SCHEMAS_PER_ENTRY = 64, FIRST_GENERATION = 1 };
+enum { SCHEMAS_PER_ENTRY = 64 };
 
 static bool lists_group(const uint32_t *groups, uint32_t count, uint32_t group)
 {
@@ -48,8 +48,6 @@ static int learn_moves_of(struct task *task, void *kv, uint32_t index, struct er
 
 int kv_learn_moves(struct task *task, struct kv *kv, struct err *err)
 {
-    if (store_level(kv->store) < KV_RANGE_LEVEL)
-        return 0;
     return fan_out(task, "learn_moves", store_data_group_count(kv->store), learn_moves_of, kv, err);
 }
 
@@ -129,11 +127,8 @@ static int commit_creations(struct task *task, struct kv *kv, uint32_t group,
                             const struct kv_schema *const *schemas, uint32_t count, struct err *err)
 {
     struct kv_txn *txn = kv_txn_begin(kv, &(struct kv_txn_options){.class_ = TASK_TXN});
-    struct txn_command head = {.kind = TXN_COMMIT,
-                               .generation = FIRST_GENERATION,
-                               .txn = txn->id,
-                               .ts = hlc_now(kv->hlc),
-                               .n_items = count};
+    struct txn_command head = {
+        .kind = TXN_COMMIT, .txn = txn->id, .ts = hlc_now(kv->hlc), .n_items = count};
     struct buf command = {0};
     struct txn_answer answer = {0};
     uint8_t status;

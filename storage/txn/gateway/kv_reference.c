@@ -11,7 +11,7 @@
 void kv_set_references(struct kv *kv, const struct kv_schema *const *tables, size_t count)
 {
     struct buf members = {0};
-    for (size_t i = 0; i < count && store_level(kv->store) >= REGION_LEVEL; i++) {
+    for (size_t i = 0; i < count; i++) {
         for (uint32_t shard = 0; shard < tables[i]->n_shards; shard++) {
             struct reference member = {tables[i]->home, kv_group_of(kv, tables[i], shard)};
             buf_put(&members, &member, sizeof member);

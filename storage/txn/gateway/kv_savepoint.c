@@ -196,8 +196,6 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     store_le32(body, savepoint);
     store_le64(body + 4, part->gate);
     call.body = body;
-    /* Releases at cluster version 1 accept only a four-byte body, and they never grant table locks.
-     */
     call.body_len = part->gate ? 12 : 4;
 
     /* A leader that does not receive this request keeps the locks until the transaction ends. */
@@ -253,8 +251,7 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that
      * range with requests. Open reads began before the savepoint, so they do not include the range.
      */
-    if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->undo.n_void &&
-        txn->undo.voided[txn->undo.n_void - 1].from == savepoint)
+    if (removed && txn->undo.n_void && txn->undo.voided[txn->undo.n_void - 1].from == savepoint)
         txn->undo.n_void--;
 
     /* The locks of all sequence numbers so far may have been released, so new locks must use a new

@@ -29,7 +29,7 @@ bool kv_short_scan_applies(struct kv_scan *scan)
     const struct kv_txn *txn = scan->txn;
     if (!kv_scan_covers_statement(scan) || !checks_all_table_locks(scan))
         return false;
-    if (kv_statement_has_moved(txn) || store_level(scan->kv->store) < VALIDATED_SCAN_LEVEL)
+    if (kv_statement_has_moved(txn))
         return false;
 
     struct kv_open_request request = kv_snapshot_request_for(scan);

@@ -13,8 +13,8 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/gateway/kv_scan.h"
+#include "storage/txn/leader/serve/txn_scan_list.h"
 #include "storage/txn/leader/txn_leader.h"
-#include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_buffer.h"
 
@@ -440,8 +440,7 @@ static bool may_join_list(const struct kv_stream *s)
     uint32_t rows_max = count_rows_max(s);
     bool is_short =
         (rows_max && rows_max < BATCH_ROWS) || first->point || (first->start_len && first->end);
-    return OPTIMIZATION_CHOOSES(scan_lists, is_short) &&
-           store_level(s->scan->kv->store) >= SCAN_LIST_LEVEL && !kv_stream_find_nearest(s);
+    return OPTIMIZATION_CHOOSES(scan_lists, is_short) && !kv_stream_find_nearest(s);
 }
 
 /* Adds the stream to the list of `first`, and returns false if that is full. */

@@ -68,25 +68,24 @@ static bool needs_table_lock(const struct kv_txn *txn, const struct kv_schema *s
            !kv_gate_held(txn, schema->home, mode);
 }
 
-/* Acquires a strong table lock (SHARE UPDATE EXCLUSIVE or above) in one Raft group. `what` is the
- * encoded table, mode and wait policy. `more` lists further tables and may be NULL. `more` is
- * emptied if the leader has locked those tables too. */
-static int lock_table_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
-                               const struct buf *what, struct buf *more, struct err *err)
+/* Acquires strong table locks (SHARE UPDATE EXCLUSIVE or above) in one Raft group. `tables` has
+ * their IDs as varints. */
+static int lock_in_group(struct task *task, struct kv_txn *txn, uint32_t group,
+                         struct buf_reader tables, uint8_t mode, uint8_t wait, struct err *err)
 {
     struct txn_result result = {0};
     struct buf body = {0};
     kv_txn_part(txn, group)->gated = true;
-    buf_put(&body, what->data, what->len);
+    buf_put_varint(&body, buf_take_varint(&tables));
+    buf_put_u8(&body, mode);
+    buf_put_u8(&body, wait);
     buf_put_le64(&body, kv_txn_part(txn, group)->gate);
-    if (more)
-        buf_put(&body, more->data, more->len);
+    bool has_more = buf_reader_left(&tables);
+    buf_put(&body, tables.at, buf_reader_left(&tables));
     int code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE, 0, &body, NULL,
                               &result, err);
     buf_done(&body);
-    if (!code && more && result.body.len == 9)
-        buf_reset(more);
-    else if (!code && result.body.len != 8)
+    if (!code && result.body.len != sizeof(uint64_t) + has_more)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a table lock is malformed");
     if (!code)
         kv_txn_part(txn, group)->gate = load_le64(result.body.data);
@@ -173,28 +172,14 @@ struct lock_plan {
     struct err failure; /* The first error other than a lock conflict. */
 };
 
-/* Locks the plan's tables in one group. Leaders of earlier releases lock only one table per
- * request, so the remaining tables are then sent one by one. */
+/* Locks the plan's tables in one group. */
 static int lock_tables_in_group(struct task *task, const struct lock_plan *p, uint32_t index,
                                 uint8_t wait, struct err *err)
 {
     uint32_t group = p->groups[index];
     const struct buf *tables = &p->tables[group];
-    struct buf_reader in = buf_reader_of(tables->data, tables->len);
-    struct buf what = {0}, more = {0};
-    int code = 0;
-    for (bool first = true; !code && buf_reader_left(&in) && (first || more.len); first = false) {
-        buf_reset(&what);
-        buf_put_varint(&what, buf_take_varint(&in));
-        buf_put_u8(&what, p->mode);
-        buf_put_u8(&what, wait);
-        if (first)
-            buf_put(&more, in.at, buf_reader_left(&in));
-        code = lock_table_in_group(task, p->txn, group, &what, first ? &more : NULL, err);
-    }
-    buf_done(&what);
-    buf_done(&more);
-    return code;
+    return lock_in_group(task, p->txn, group, buf_reader_of(tables->data, tables->len), p->mode,
+                         wait, err);
 }
 
 /* A failure must not cancel the other requests, because the transaction has to learn the number of
@@ -265,8 +250,7 @@ static void list_table(struct buf *tables, const struct kv_schema *schema, uint8
 static int run_plan(struct task *task, struct lock_plan *p, struct err *err)
 {
     if (p->mode >= KV_SHARE_UPDATE_EXCLUSIVE)
-        return kv_table_locks_check_version(p->txn->kv, err) ? (int)err->code
-                                                             : lock_groups(task, p, err);
+        return lock_groups(task, p, err);
     return fan_out(task, "table_lock", p->n_groups, check_group, p, err);
 }
 

@@ -42,9 +42,6 @@ int kv_fence_admit(struct task *task, const struct kv_txn *txn, struct err *err)
 void kv_export_register(struct kv *kv);
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
-/* The two halves of kv_storage_create. The first tells the leaders, which keep that in memory. */
-int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                        bool rewritten, struct err *err) MUST_CHECK;
 struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema);
 /* kv_history_read with a choice of operation. `prefix` has its groups or its mark, if any. */
 struct history_range;
@@ -64,9 +61,8 @@ struct kv_bulk {
     uint32_t *rows; /* where each has its place in `results` */
     struct buf body;
 };
-/* Sends them in the present filling, once, and empties `bulk`. op: TXN_OP_BULK, or TXN_OP_COPY
- * without results. */
-int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct kv_private *p,
+/* Sends them in the present filling, once, and empties `bulk`. */
+int kv_bulk_send(struct task *task, struct kv_txn *txn, const struct kv_private *p,
                  struct kv_bulk *bulk, uint8_t *results, struct err *err) MUST_CHECK;
 /* Takes the rows of the present filling back; the storage may be filled again. */
 int kv_bulk_void(struct task *task, struct kv_txn *txn, const struct kv_private *p,

@@ -593,8 +593,7 @@ int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write
 
 bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read)
 {
-    return OPTIMIZATION(write_while_locking) && store_level(txn->kv->store) >= KV_LEVEL_GRANTS &&
-           read->isolation == txn->options.isolation &&
+    return OPTIMIZATION(write_while_locking) && read->isolation == txn->options.isolation &&
            (read->isolation == KV_READ_COMMITTED || read->read_ts == txn->snapshot.read_ts);
 }
 
@@ -882,20 +881,14 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)
         groups[shard] = kv_group_of(txn->kv, schema, shard);
     schema->groups = groups;
-    int code = kv_storage_announce(task, txn, schema, rewritten, err);
-    if (!code)
-        kv_txn_add_private(txn, schema)->is_rewritten = rewritten;
-    return code;
-}
-
-int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                        bool rewritten, struct err *err)
-{
     if (kv_table_await_groups(task, txn, schema, err))
         return err->code;
 
     enum lock_creation creation = rewritten ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY;
-    return change_storage(task, txn, LOCK_OP_CREATE, creation, schema, err);
+    if (change_storage(task, txn, LOCK_OP_CREATE, creation, schema, err))
+        return err->code;
+    kv_txn_add_private(txn, schema)->is_rewritten = rewritten;
+    return 0;
 }
 
 int kv_bulk_freeze(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
@@ -905,9 +898,7 @@ int kv_bulk_freeze(struct task *task, struct kv_txn *txn, const struct kv_schema
         return 0;
 
     /* The leader merges this change into the creation. */
-    bool may_freeze = store_level(txn->kv->store) >= FROZEN_TABLE_LEVEL;
-    enum lock_creation creation = may_freeze ? LOCK_CREATES_FROZEN : LOCK_CREATES_REWRITTEN;
-    return change_storage(task, txn, LOCK_OP_ALTER, creation, schema, err);
+    return change_storage(task, txn, LOCK_OP_ALTER, LOCK_CREATES_FROZEN, schema, err);
 }
 
 struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema)
@@ -923,28 +914,6 @@ struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema
     return p;
 }
 
-/* Programs of level 1 forget the new columns of a storage that its own transaction has filled. */
-static int check_nodes_know(const struct kv_txn *txn, const struct kv_schema *schema,
-                            struct err *err)
-{
-    const struct kv_private *p = kv_txn_private(txn, schema->id);
-    struct kv *kv = txn->kv;
-    if (!p || !p->bulk_seq || !rpc_version_of(kv->rpc, kv->self).build ||
-        kv_version_form(schema->version) == kv_version_form(p->schema->version))
-        return 0;
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
-        struct rpc_version v = rpc_version_of(kv->rpc, node);
-        if (v.level != 1 || v.build)
-            continue;
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "cannot change the columns of a table that the same transaction has loaded while "
-                "node %u runs the first version of Cairn",
-                node);
-        return err_hint(err, "Upgrade that node, or commit before the change.");
-    }
-    return 0;
-}
-
 int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                      struct err *err)
 {
@@ -954,9 +923,7 @@ int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_sche
     uint8_t lock = same_form ? KV_SHARE : KV_ACCESS_EXCLUSIVE;
     if (same_form && kv_gate_held(txn, schema->home, KV_SHARE_UPDATE_EXCLUSIVE))
         lock = KV_SHARE_UPDATE_EXCLUSIVE; /* writers of the version before go on (S17) */
-    int code = check_nodes_know(txn, schema, err);
-    if (!code)
-        code = kv_table_lock_acquire(task, txn, schema, lock, KV_WAIT, err);
+    int code = kv_table_lock_acquire(task, txn, schema, lock, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_ALTER, LOCK_CREATES_EMPTY, schema, err);
 }
 

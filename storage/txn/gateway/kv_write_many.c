@@ -78,7 +78,6 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
 
     bool pays = OPTIMIZATION_IS_FORCED(combined_requests) || may_need_message(txn->kv, table);
     return pays && !is_stalled(txn->kv, table) &&
-           store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
            (OPTIMIZATION(combined_requests) || OPTIMIZATION(buffered_writes) ||
             OPTIMIZATION(commit_with_last_write));
 }
@@ -190,8 +189,7 @@ static bool is_bufferable_insert(const struct write_list *list)
     if (list->count != 1 || list->writes->kind != KV_WRITE_NEW_ROWS)
         return false;
 
-    bool is_enabled = OPTIMIZATION(buffered_inserts) && OPTIMIZATION(buffered_writes) &&
-                      store_level(txn->kv->store) >= INSERT_PERMIT_LEVEL;
+    bool is_enabled = OPTIMIZATION(buffered_inserts) && OPTIMIZATION(buffered_writes);
     if (!is_enabled || txn->ssi.is_requested || txn_find_on_core(txn->kv, &txn->id) != txn)
         return false;
 

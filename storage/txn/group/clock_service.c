@@ -6,8 +6,7 @@ enum { SERVICE_NODES_MIN = 4 };
 
 bool clock_service_is_used(const struct kv *kv)
 {
-    return store_level(kv->store) >= KV_LEVEL_SCALE_OUT &&
-           node_set_count(store_nodes(kv->store)) >= SERVICE_NODES_MIN;
+    return node_set_count(store_nodes(kv->store)) >= SERVICE_NODES_MIN;
 }
 
 /* Returns how long a promise matters. After that, no gateway extrapolates it, and every wall clock

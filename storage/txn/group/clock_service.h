@@ -1,8 +1,8 @@
 /* clock_service.h: a clock at the leader of the system group that is above every acknowledged
  * commit (transactions.md, R14 and R15). tests/model/clock_explorer.c checks the protocol.
  *
- *     TXN_OP_CLOCK  request   the sender's wall clock in microseconds (u64), and from REGION_LEVEL
- *                             on optionally one byte that says that no snapshot will use the answer
+ *     TXN_OP_CLOCK  request   the sender's wall clock in microseconds (u64), and
+ *                             optionally one byte that says that no snapshot will use the answer
  *                   response  base in microseconds (u64), whether snapshots may use the clock (u8)
  *
  * The clock itself is the one that every response carries. The service promises that its clock

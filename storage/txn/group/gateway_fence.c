@@ -19,7 +19,7 @@ bool gateway_fence_admits(const struct txn_group *g, uint32_t gateway, struct lo
 struct node_set gateway_fence_missing(const struct txn_group *g)
 {
     struct node_set members = store_nodes(g->kv->store);
-    if (store_level(g->kv->store) < LOCK_RECLAIM_LEVEL || node_set_count(members) == 1)
+    if (node_set_count(members) == 1)
         return NODE_SET_EMPTY;
     return node_set_minus(members, txn_fence_nodes(g->group));
 }

@@ -15,8 +15,6 @@ void journal_news_send(struct txn_group *g)
                             .cls = RPC_STATEMENT,
                             .msg = message,
                             .msg_len = sizeof message};
-    if (!OPTIMIZATION(journal_news))
-        return;
     store_le64(message, g->newest_ts);
     while ((call.to = node_set_next(g->journal_readers, call.to)))
         (void)!rpc_send(core_running(), g->kv->rpc, &call);

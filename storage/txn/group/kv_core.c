@@ -65,10 +65,10 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
         if (store_level(kv->store) >= level)
             kv->finalizer = task;
     }
-    if (check_node_versions(kv, level, what, err))
-        return err->code;
     if (store_level(kv->store) >= level)
         return 0;
+    if (check_node_versions(kv, level, what, err))
+        return err->code;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s before the upgrade is finalized",
             what);
     return err_hint(err, "Run \"cairnctl upgrade finalize\". You cannot downgrade afterward.");
@@ -77,11 +77,6 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
 bool kv_level_take_finalization(const struct task *task, struct kv *kv)
 {
     return kv->finalizer == task && atomic_exchange(&kv->finalizer, NULL);
-}
-
-int kv_table_locks_check_version(struct kv *kv, struct err *err)
-{
-    return check_node_versions(kv, KV_LEVEL_TABLE_LOCKS, "lock or change a table", err);
 }
 
 void kv_core_clear_row_surplus(struct kv_core *core)

@@ -112,9 +112,6 @@ struct kv {
     /* The local replicas, indexed by group ID. Each element is set by the group's core while the
      * store opens. */
     _Atomic(struct txn_group *) groups[PLACE_DATA_GROUPS_MAX + 2];
-    /* For each Raft group, the last known value of the counter that increases when keys move to
-     * another group. */
-    _Atomic uint32_t generations[PLACE_DATA_GROUPS_MAX + 2];
     _Atomic bool ready; /* Whether the store is open and requests are served. */
     _Atomic bool stopping;
     _Atomic bool is_fenced;      /* See storage/kv_fence.h. */

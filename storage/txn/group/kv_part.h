@@ -24,7 +24,7 @@ struct txn_wait {
     struct txn_edge *edges;
     /* Describes the wait for a deadlock report. NULL for a wait for the end of a transaction. */
     const char *what;
-    uint8_t hope; /* An enum kv_wait_kind. */
+    enum kv_wait_kind hope;
 };
 
 /* The last request with which a transaction locked rows for writing in one Raft group. */

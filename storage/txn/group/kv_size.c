@@ -356,8 +356,7 @@ static struct node_set encode_message(struct txn_group *g, const struct store_ro
     lock_take(&kv->sizes_lock);
     struct kv_sizes none = {0};
     struct kv_sizes *sizes = kv->sizes[group_id(g->group)] ? kv->sizes[group_id(g->group)] : &none;
-    bool has_updates = sizes->n >= OPTIMIZATION(size_update_tablets) &&
-                       store_level(kv->store) >= SIZE_UPDATES_LEVEL;
+    bool has_updates = sizes->n >= OPTIMIZATION(size_update_tablets);
     if (has_updates && sizes->is_told && hash == g->sizes_audience) {
         receivers = encode_update(g, sizes, message);
     } else {
@@ -406,8 +405,7 @@ void kv_sizes_tell(struct txn_group *g, struct core *core)
                             .msg = message.data,
                             .msg_len = message.len};
     while ((call.to = node_set_next(receivers, call.to))) {
-        bool is_sent = rpc_version_of(kv->rpc, call.to).level >= STORE_ROSTER_LEVEL &&
-                       rpc_send(core, kv->rpc, &call) == RPC_SENT;
+        bool is_sent = rpc_send(core, kv->rpc, &call) == RPC_SENT;
         if (!is_sent && store_node_alive(kv->store, call.to))
             g->sizes_audience = 0; /* All sizes are sent next time. */
     }

@@ -13,7 +13,7 @@
  *
  *     varint group | for each tablet, in order: varint storage, shard, rows, bytes
  *
- * A tablet that is not listed is empty. From cluster version 14 on, a group with many tablets also
+ * A tablet that is not listed is empty. A group with many tablets also
  * sends updates, whose group has bit 20 set. An update lists some tablets in any order, and the
  * others keep their sizes. It has the changed tablets, and a few others in turn, which makes up for
  * lost messages. The work therefore follows the tablets that change.

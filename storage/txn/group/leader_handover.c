@@ -15,8 +15,7 @@ enum { IMAGES_BYTES_MAX = RPC_FRAME_MAX / 2 };
 static bool will_be_asked(const struct txn_group *g)
 {
     struct lock_name newest = {UINT64_MAX, UINT64_MAX};
-    return OPTIMIZATION(lock_reclaim) && g->leading && g->grace == GRACE_OVER &&
-           txn_fence_admits(g->group, g->kv->self, newest);
+    return g->leading && g->grace == GRACE_OVER && txn_fence_admits(g->group, g->kv->self, newest);
 }
 
 /* A request that was interrupted would collide with its own rows when it is repeated. */

@@ -124,7 +124,7 @@ uint32_t lock_queue_edges(struct lock_table *table, struct lock_waiter *waiter,
                           struct lock_txn **out, uint32_t max)
 {
     struct names names = {.txns = out, .max = max};
-    if (lock_family_holds(waiter->row, waiter->txn) || !OPTIMIZATION(lock_queue_skipping))
+    if (lock_family_holds(waiter->row, waiter->txn))
         return lock_blockers(table, waiter, out, max);
     if (name_earlier(waiter, find_obstacle(waiter), true, &names))
         return names.count;

@@ -669,8 +669,7 @@ void lock_release_since(struct lock_table *table, struct lock_txn *txn, uint32_t
             txn->uses[n++] = txn->uses[i];
     txn->n_uses = n;
     const struct journal_entry *last = last_in_journal(txn);
-    if (OPTIMIZATION(rollback_journal) && txn->journal_from && from >= txn->journal_from &&
-        (!last || last->seq <= to)) {
+    if (txn->journal_from && from >= txn->journal_from && (!last || last->seq <= to)) {
         while ((last = last_in_journal(txn)) && last->seq >= from) {
             txn->journal.len -= sizeof *last;
             roll_back_holder(table, last->holder, from, to);

@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "storage/lsm/lsm_weigh.h"
+#include "storage/lsm/transfer/lsm_weigh.h"
 #include "storage/txn/group/txn_group.h"
 
 static void add_tree(void *out, uint64_t storage, uint16_t shard, struct lsm *lsm)

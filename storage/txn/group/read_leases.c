@@ -189,8 +189,7 @@ void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bo
     if (!table)
         table = add_table(g, id);
     table->requested_us = clock_us(g);
-    table->has_key_checks |= is_reference && store_has_regions(g->kv->store) &&
-                             store_level(g->kv->store) >= LEASED_KEY_LEVEL;
+    table->has_key_checks |= is_reference && store_has_regions(g->kv->store);
     if (table->is_logging || is_logged(g, id, choose_kind(table, is_reference)) ||
         !is_quiet(g, table, is_reference))
         return;

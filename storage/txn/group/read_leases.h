@@ -8,8 +8,8 @@
  * The lease of a reference table lasts REFERENCE_LEASE_US, and its holder serves snapshots up to
  * the lease's limit (closed_timestamps.h). A write therefore commits above the snapshot that the
  * holder names in its answer, or above the limit if there is no answer. The key then has one byte
- * as its value. tests/model/reference_explorer.c checks these rules. A second byte, which needs
- * LEASED_KEY_LEVEL, allows key checks (U8).
+ * as its value. tests/model/reference_explorer.c checks these rules. A second byte allows key
+ * checks (U8).
  *
  *     revocation  request   group (u32), table (u64)
  *                 response  the largest snapshot served (u64), the holder's boot epoch (u32), and

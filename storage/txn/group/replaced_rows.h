@@ -9,8 +9,7 @@
  * (move_history.h).
  *
  * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as
- * updated. They follow their keys to the leader of another group (ranges.md, N7), from
- * KV_RANGE_LEVEL on:
+ * updated. They follow their keys to the leader of another group (ranges.md, N7):
  *
  *     list    := commit..., 0
  *     commit  := timestamp, (row | history)..., 0

@@ -5,8 +5,7 @@
  *                    copy x SERIAL_COPIES, reads, writes, [moves (sized)]
  *     reads, writes := count, (first, last (SPAN_PLACE_BYTES each), seq) x count
  *
- * The transactions are in the order of their lists. A flag announces `moves`, which exist only
- * from KV_RANGE_LEVEL on.
+ * The transactions are in the order of their lists. A flag announces `moves`.
  */
 #ifndef CAIRN_STORAGE_TXN_GROUP_SERIAL_IMAGE_H
 #define CAIRN_STORAGE_TXN_GROUP_SERIAL_IMAGE_H

@@ -36,7 +36,7 @@
 enum { SERIAL_ENDED_BYTES = 8 << 20 };
 #define SERIAL_NEVER HLC_MAX /* A timestamp value that means that there is no such transaction. */
 
-enum serial_phase { SERIAL_ENROLLED, SERIAL_STAMPED, SERIAL_ENDED };
+enum serial_phase : uint8_t { SERIAL_ENROLLED, SERIAL_STAMPED, SERIAL_ENDED };
 
 /* A summary of a transaction's dependencies, as seen by one group or combined over several. */
 struct serial_edges {
@@ -58,7 +58,7 @@ enum { SERIAL_ASK_SOON = 1 }; /* This value of `asked_ns` is long ago. */
 
 struct serial_txn {
     struct kv_txn_id id;
-    uint8_t phase; /* An enum serial_phase. */
+    enum serial_phase phase;
     /* Whether the transaction was declared READ ONLY. From SERIAL_STAMPED on, whether it actually
      * only read. */
     bool read_only;

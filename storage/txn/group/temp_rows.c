@@ -8,8 +8,8 @@
 #include "base/runtime/core.h"
 #include "storage/kv_row.h"
 #include "storage/kv_schema.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_temp.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/txn/entry/row_size.h"
 
 enum { SEQ_SHIFT = 16, RECENT_TAIL = 12, TICK_ROW = 3 };

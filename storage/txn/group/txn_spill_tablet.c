@@ -39,8 +39,7 @@ void txn_spill_entry_init(struct txn_spill_entry *e, struct task *task, struct t
     if (!txn->spill_batches || !find_held(g, txn, &e->held))
         e->held = (struct txn_held){.storage = txn->spill};
     txn_ingests_copy(&e->held, &e->annexes);
-    bool may_ingest =
-        store_level(g->kv->store) >= KV_LEVEL_LARGE && OPTIMIZATION(ingest_spilled_files);
+    bool may_ingest = OPTIMIZATION(ingest_spilled_files);
     txn_command_begin(&e->command,
                       &(struct txn_command){.kind = TXN_SPILL,
                                             .flags = may_ingest ? TXN_ANNEXES : 0,

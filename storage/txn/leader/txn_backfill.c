@@ -151,7 +151,6 @@ static int build_command(struct txn_backfill *b, struct lsm *lsm, struct err *er
     struct txn_command head = {.kind = TXN_COMMIT,
                                .txn = b->call->txn,
                                .anchor_group = b->call->group,
-                               .generation = txn_state_generation(b->g->group),
                                .stamp = hlc_now(b->g->kv->hlc)};
     struct buf_reader in = b->entries;
     struct kv_entry previous = b->first;

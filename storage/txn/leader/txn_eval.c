@@ -305,7 +305,6 @@ static handler_fn *const handlers[] = {
     [TXN_OP_PREPARE] = txn_eval_commit,
     [TXN_OP_PROPOSE] = eval_propose,
     [TXN_OP_BULK] = txn_eval_bulk,
-    [TXN_OP_COPY] = txn_eval_bulk,
     [TXN_OP_VOID] = txn_eval_void,
     [TXN_OP_BACKFILL] = txn_eval_backfill,
     [TXN_OP_READ_INDEX] = txn_eval_read_index,

@@ -67,18 +67,6 @@ static int put_bulk_row(struct bulk_serving *s, struct hashmap *seen, struct buf
     return 0;
 }
 
-/* Its keys are those of another storage's rows, each once a filling: nothing is looked up. */
-static void put_copied_row(const struct bulk_serving *s, struct buf *command, struct txn_item item,
-                           uint32_t *n_items)
-{
-    item.storage = s->storage;
-    item.op = item.data_len ? LOCK_OP_PUT : LOCK_OP_DELETE;
-    if (!item.data_len && s->g->kv->faults & TXN_FAULT_COPY_KEEPS_DELETED)
-        return;
-    txn_item_put(command, &item);
-    ++*n_items;
-}
-
 /* A repeated request has found its own rows, so the receipt of the first one decides (L6). */
 static int judge_answer(const struct txn_call *call, const struct txn_answer *answer,
                         struct txn_result *result, struct err *err)
@@ -109,9 +97,9 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     buf_take_varint(&in); /* the version is the schema's */
     uint64_t n = buf_take_varint(&in);
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
-    s.all_new = call->op == TXN_OP_BULK && OPTIMIZATION(bulk_sorted_keys) && are_all_new(&s, in, n);
+    s.all_new = OPTIMIZATION(bulk_sorted_keys) && are_all_new(&s, in, n);
     s.prefetch = (struct txn_prefetch){.rest = &in, .has_data = true};
-    if (call->op == TXN_OP_BULK && n >= txn_claim_rows_min(g->kv))
+    if (n >= txn_claim_rows_min(g->kv))
         g->loaded_ns = env_mono_ns(g->kv->env);
     hashmap_init(&seen);
     buf_reserve(&command, call->body_len + call->body_len / 2);
@@ -125,15 +113,6 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     for (uint64_t i = 0; i < n && !code && !in.bad; i++) {
         uint8_t row = KV_ROW_OK;
         struct kv_entry e = kv_entry_take(&in);
-        if (!in.bad && call->op == TXN_OP_COPY) {
-            struct txn_item item = {.shard = e.shard,
-                                    .key = e.key,
-                                    .key_len = e.key_len,
-                                    .data = e.row,
-                                    .data_len = e.row_len};
-            put_copied_row(&s, &command, item, &n_items);
-            continue;
-        }
         s.prefetch.rows_left = n - i - 1;
         if (!in.bad)
             code = put_bulk_row(&s, &seen, &command, e.shard, e.key, e.key_len, e.row, e.row_len,

@@ -28,7 +28,7 @@ static int decode_body(struct committing *c, struct err *err)
     struct buf_reader in = buf_reader_of(c->call->body, c->call->body_len);
     uint32_t flags = buf_take_le32(&in);
     c->head.flags = (uint16_t)flags;
-    c->head.generation = buf_take_le32(&in);
+    (void)buf_take_le32(&in); /* TXN_RESERVED */
     c->head.epoch = buf_take_le32(&in);
     c->head.n_groups = buf_take_le16(&in);
     if (c->head.n_groups > TXN_GROUPS_MAX)
@@ -55,7 +55,6 @@ static bool find_answer(struct committing *c, struct txn_answer *answer)
 {
     struct txn_command prepared;
     txn_answer_init(answer);
-    answer->generation = txn_state_generation(c->g->group);
     if (txn_state_outcome(c->g->group, &c->head.txn, c->head.session, answer))
         return !(c->g->kv->faults & TXN_FAULT_OUTCOME_UNCHECKED);
     if (c->prepare && txn_state_prepared(c->g->group, &c->head.txn, &prepared) &&
@@ -65,25 +64,19 @@ static bool find_answer(struct committing *c, struct txn_answer *answer)
         answer->ts = prepared.ts;
         return true;
     }
-    if (c->head.generation != answer->generation) {
-        answer->verdict = TXN_STALE;
-        return true;
-    }
     return false;
 }
 
 /* An index that is altered was filled beside its writers, and is ready for new snapshots from then
- * on. Programs of level 1 would not keep the trace. */
+ * on. */
 static uint8_t how_made(const struct committing *c, uint64_t storage,
                         const struct lock_value *value)
 {
-    struct err err;
     bool made = value && (value->op == LOCK_OP_CREATE ||
                           (value->op == LOCK_OP_ALTER &&
                            kv_schema_encoded_home(value->data, value->len) != storage));
     /* A copy with row versions has recorded its own age (resharding.md, T8). */
-    if (!made || kv_table_locks_check_version(c->g->kv, &err) ||
-        txn_copy_is_filling(c->g->group, storage))
+    if (!made || txn_copy_is_filling(c->g->group, storage))
         return TXN_MADE_UNNOTED;
     return (uint8_t)(TXN_MADE + value->creation);
 }
@@ -119,9 +112,8 @@ static uint32_t put_holder(struct committing *c, const struct lock_holder *h, bo
                             .key_len = row->key_len,
                             .data = value ? value->data : NULL,
                             .data_len = value ? value->len : 0};
-    /* Bulk rows made the tablets, maybe in an older form. Programs of level 1 leave them so at a
-     * CREATE, and would lose what newer columns hold: they are told to alter them first. So is a
-     * group other than the root, where a CREATE changes no tablet (ranges.md, N16). */
+    /* Bulk rows made the tablets, maybe in an older form. They are altered first, because a CREATE
+ * changes no tablet in a group other than the root (ranges.md, N16). */
     bool twice = item.op == LOCK_OP_CREATE && txn_state_bulk(c->g->group, item.storage, NULL);
     if (twice) {
         item.op = LOCK_OP_ALTER;
@@ -250,8 +242,7 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     buf_done(&entry);
     bool nothing_done =
         code || result->status == TXN_ELSEWHERE || result->status == TXN_BUSY ||
-        (result->status == TXN_OK && (answer->verdict == TXN_STALE ||
-                                      answer->verdict == TXN_NEWER || answer->verdict == TXN_NONE));
+        (result->status == TXN_OK && (answer->verdict == TXN_NEWER || answer->verdict == TXN_NONE));
     if (nothing_done && txn_group_is_leading(g, term) &&
         (txn = lock_table_txn(&g->locks, &c->call->txn))) {
         if (was_prepared)

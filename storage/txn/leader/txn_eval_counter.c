@@ -121,11 +121,6 @@ static void start_writer(struct serving *s)
     txn_background(s->g->kv, task_core(s->task), "counter_writer", writer->run, s->g);
 }
 
-static bool has_counter_waits(const struct serving *s)
-{
-    return store_level(s->g->kv->store) >= COUNTER_WAIT_LEVEL;
-}
-
 /* Returns the end of a wait that begins now. */
 static mono_ns find_wait_end(const struct serving *s)
 {
@@ -140,8 +135,7 @@ static bool try_draw(struct serving *s)
     s->answer = counter_table_draw(counter, &s->request, env_mono_ns(g->kv->env));
     if (s->answer.outcome != KV_COUNTER_SERVED)
         return false;
-    if (OPTIMIZATION(sequence_extension) && has_counter_waits(s) && !g->lull &&
-        counter_table_note_low(&g->counters, counter, find_wait_end(s)))
+    if (!g->lull && counter_table_note_low(&g->counters, counter, find_wait_end(s)))
         wait_queue_wake_all(&g->counter_writer.changed);
     return true;
 }
@@ -200,7 +194,7 @@ static int serve_draw(struct serving *s, struct err *err)
         }
         bool may_retry = await_values(s, holder);
         int code = task_check(s->task, err);
-        if (!may_retry && !s->needs_row_lock && has_counter_waits(s))
+        if (!may_retry && !s->needs_row_lock)
             s->answer.outcome = KV_COUNTER_BLOCKED;
         if (code || !may_retry || !is_still_serving(s))
             return code;

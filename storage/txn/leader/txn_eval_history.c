@@ -1,7 +1,7 @@
 /* txn_eval_history.c: serves a page of a tablet's row versions at the leader. See
  * storage/kv_history.h. */
 #include "base/config/optimization.h"
-#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_table_hold.h"

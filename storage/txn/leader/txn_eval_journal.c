@@ -275,10 +275,6 @@ static int enlist(struct task *task, struct txn_group *g, uint64_t id, struct tx
     if (group_id(g->group) != PLACE_SYSTEM_GROUP || !id || id > TXN_GROUP_ID_MAX)
         return fail_malformed(err);
 
-    /* The base must have all groups of earlier versions. The gateway asks again. */
-    if (store_level(g->kv->store) < JOURNAL_GROUPS_LEVEL)
-        return 0;
-
     int code = 0;
     if (!txn_journal_is_enlisted(txn_journal_get_list(g->group), (uint32_t)id)) {
         struct txn_command head = {.kind = TXN_ENLIST,
@@ -335,8 +331,6 @@ static void put_last_commit(const struct txn_group *g, storage_id storage, struc
 {
     buf_put_le64(out, find_last_commit(g));
     bool has_ledgers = txn_ledger_has_own(g->group);
-    if (store_level(g->kv->store) < JOURNAL_GROUPS_LEVEL && !has_ledgers)
-        return;
 
     /* A change set of a database's ledger is no reason for all readers to need the group. */
     const struct lsm *table = group_tablet(g->group, storage, 0);

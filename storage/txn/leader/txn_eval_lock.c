@@ -293,22 +293,77 @@ static void put_step(struct serving *s, uint8_t answer, hlc_time ts, uint32_t se
     put_changed(s, bytes);
 }
 
+/* One step of a row's path: what happened at `key` after the request's read timestamp. */
+struct key_step {
+    struct replaced_key key;
+    hlc_time until;
+    bool has_arrived; /* A commit at the read timestamp brought the row to the key. */
+    /* The results. */
+    bool has_left, is_found;
+    hlc_time ts;
+};
+
+/* Finds out from the stored versions whether the row has left the key. `bytes` gets the key that it
+ * moved to, or the value of a row that arrived and stayed. */
+static int read_step(struct serving *s, struct key_step *step, struct buf *bytes, struct err *err)
+{
+    struct lsm_version_info info;
+    if (read_version(s, step->key, step->until, &info, NULL, err))
+        return err->code;
+
+    bool is_newer = info.found && info.ts > s->call->read_ts && s->result->status == TXN_OK;
+    step->ts = info.ts;
+    if (is_newer && serving_find_row_end(s, step->key, &step->ts, &step->has_left, bytes, err))
+        return err->code;
+
+    /* No move is recorded in the interval, so only a tombstone can show that the row has left. */
+    if (!step->has_left || step->ts > step->until) {
+        step->has_left = info.deleted && (is_newer || step->has_arrived);
+        step->ts = info.ts;
+        buf_reset(bytes);
+        bool needs_value = step->has_left || step->has_arrived;
+        if (needs_value && read_version(s, step->key, step->until, &info, bytes, err))
+            return err->code;
+    }
+    step->is_found = info.found;
+    return 0;
+}
+
+static int answer_step(struct serving *s, const struct key_step *step, struct buf *bytes,
+                       struct err *err)
+{
+    hlc_time since = s->call->read_ts;
+    if (since < group_gc_threshold(s->g->group) ||
+        txn_lacks_versions(s->g, s->storage, since, step->until))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
+
+    if (step->has_left)
+        put_step(s, bytes->len ? KV_ROW_MOVED : KV_ROW_GONE, step->ts,
+                 find_departure(s, step->key, step->ts, bytes), bytes);
+    else
+        put_step(s, step->has_arrived && !step->is_found ? KV_ROW_GONE : KV_ROW_OK, step->ts, 0,
+                 bytes);
+    return 0;
+}
+
 static int follow_key(struct serving *s, struct buf_reader *in, struct buf *bytes, struct err *err)
 {
     size_t key_len = 0;
     uint16_t shard = (uint16_t)buf_take_varint(in);
     struct replaced_key key = {.storage = s->storage, .key = buf_take_sized(in, &key_len)};
     key.key_len = (uint32_t)key_len;
-    hlc_time since = s->call->read_ts, until = buf_take_le64(in);
-    bool has_arrived = buf_take_u8(in);
+    struct key_step step = {.key = key, .until = buf_take_le64(in)};
+    step.has_arrived = buf_take_u8(in);
     uint32_t arrival_seq = buf_take_le32(in);
     if (in->bad || s->result->status != TXN_OK)
         return 0;
+
     int code = settle_key(s, shard, key, err);
     if (code || s->result->status != TXN_OK)
         return code;
 
     /* The commit that brought the row here may also have taken it away. */
+    hlc_time since = s->call->read_ts;
     const struct key_occupant *row =
         move_history_find(replaced_log_find_history(&s->g->replaced, key, since), arrival_seq);
     if (row && row->departure_seq) {
@@ -317,35 +372,20 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
         return 0;
     }
 
-    struct lsm_version_info info = {0};
-    if (has_arrived && !row &&
-        (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err)))
-        return err->code;
-    until = info.deleted ? since : until;
-    if (read_version(s, key, until, &info, NULL, err))
-        return err->code;
-
-    bool is_newer = info.found && info.ts > since && s->result->status == TXN_OK, has_left = false;
-    hlc_time ts = info.ts;
-    if (is_newer && serving_find_row_end(s, key, &ts, &has_left, bytes, err))
-        return err->code;
-    if (!has_left || ts > until) {
-        has_left = info.deleted && (is_newer || has_arrived);
-        ts = info.ts;
-        buf_reset(bytes);
-        if ((has_left || has_arrived) && read_version(s, key, until, &info, bytes, err))
+    /* Without a history, a tombstone of that commit shows the same. Later versions then belong to
+     * other rows. */
+    if (step.has_arrived && !row) {
+        struct lsm_version_info info;
+        if (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err))
             return err->code;
+        if (info.deleted)
+            step.until = since;
     }
-    if (s->result->status != TXN_OK)
-        return 0;
-    if (since < group_gc_threshold(s->g->group) ||
-        txn_lacks_versions(s->g, s->storage, since, until))
-        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 
-    bool is_gone = has_left ? !bytes->len : has_arrived && !info.found;
-    uint8_t answer = is_gone ? KV_ROW_GONE : has_left ? KV_ROW_MOVED : KV_ROW_OK;
-    put_step(s, answer, ts, has_left ? find_departure(s, key, ts, bytes) : 0, bytes);
-    return 0;
+    code = read_step(s, &step, bytes, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+    return answer_step(s, &step, bytes, err);
 }
 
 /* ---- lock requests ---- */
@@ -353,8 +393,7 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
 static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
 {
     bool is_marked = s->has_waited && !s->claimed && mode == KV_LOCK_KEY_SHARE &&
-                     answer == KV_ROW_CHANGED && s->call->flags & TXN_CALL_SAME_ROW &&
-                     store_level(s->g->kv->store) >= LOCK_RECHECK_LEVEL;
+                     answer == KV_ROW_CHANGED && s->call->flags & TXN_CALL_SAME_ROW;
     return is_marked ? answer | TXN_ROW_WAITED : answer;
 }
 
@@ -366,12 +405,102 @@ static uint8_t grant_key(const struct serving *s)
     return KV_ROW_OK;
 }
 
-/* A lock on a key that the row has left would deadlock with a writer that moves the row back. The
- * gateways of earlier releases enter that lock into their lock logs, so it must stay for them. */
-static bool is_vacated(const struct serving *s, uint8_t answer)
+/* A lock on a key that the row has left would deadlock with a writer that moves the row back. */
+static bool is_vacated(uint8_t answer)
 {
-    return answer == KV_ROW_GONE ||
-           (answer == KV_ROW_MOVED && store_level(s->g->kv->store) >= FOLLOW_KEY_LEVEL);
+    return answer == KV_ROW_GONE || answer == KV_ROW_MOVED;
+}
+
+/* One key of a lock request, and the outcome of locking it. */
+struct key_lock {
+    uint16_t shard;
+    const uint8_t *key;
+    uint32_t key_len;
+    struct lock_row *row; /* NULL if the key was skipped, or is covered by a claim. */
+    bool is_fresh;        /* The transaction had no lock on the key before. */
+    uint8_t own;          /* What the transaction has written at the key (LOCK_OP_*). */
+};
+
+static bool is_without_row(const struct serving *s, uint8_t mode)
+{
+    return mode & TXN_LOCK_WITHOUT_ROW || s->call->is_replay;
+}
+
+static int take_lock(struct serving *s, uint8_t mode, struct key_lock *k, struct err *err)
+{
+    int code = serving_need_tablet(s, k->shard, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    if (!is_without_row(s, mode) && mode >= KV_LOCK_SHARE)
+        code = serving_refuse_newer(s, k->key, k->key_len, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    /* A claim already protects the key, so it needs no entry in the lock table. */
+    if (s->claimed)
+        return serving_find_own(s, &k->own, err);
+    return serving_lock_row(s, k->shard, k->key, k->key_len, mode & ~TXN_LOCK_WITHOUT_ROW, &k->row,
+                            &k->is_fresh, &k->own, err);
+}
+
+/* Locks one key and appends its answer. `bytes` is scratch space for the row's new value or key. */
+static int lock_key(struct serving *s, uint8_t mode, struct key_lock *k, struct buf *bytes,
+                    struct err *err)
+{
+    int code = take_lock(s, mode, k, err);
+
+    uint8_t answer = KV_ROW_SKIPPED;
+    bool is_held = k->row || (s->claimed && s->result->status == TXN_OK);
+    buf_reset(bytes);
+    if (k->row && is_without_row(s, mode))
+        answer = grant_key(s);
+    else if (!code && is_held)
+        code = judge_row(s, k->own, k->key, k->key_len, bytes, &answer, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    if (k->row && k->is_fresh && is_vacated(answer))
+        lock_release(&s->g->locks, s->txn, k->row);
+    else if (k->row && txn_announces_write(s->call, answer))
+        txn_announce_write(s->txn, k->row);
+    if (s->claimed)
+        s->claimed->kept = !is_vacated(answer);
+
+    buf_put_u8(&s->result->body, mark_wait(s, mode, answer));
+    if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
+        put_changed(s, bytes);
+    return 0;
+}
+
+static int lock_keys(struct serving *s, uint8_t mode, uint64_t count, struct buf_reader *in,
+                     struct buf *bytes, struct err *err)
+{
+    for (uint64_t i = 0; i < count && !in->bad && s->result->status == TXN_OK; i++) {
+        int code = serving_claim_next(s, *in, count - i, err);
+        if (code || s->result->status != TXN_OK)
+            return code;
+
+        size_t key_len;
+        struct key_lock k = {.shard = (uint16_t)buf_take_varint(in), .own = LOCK_OP_NONE};
+        k.key = buf_take_sized(in, &key_len);
+        k.key_len = (uint32_t)key_len;
+        if (in->bad)
+            return 0; /* The caller reports it. */
+        /* The key's range may have moved to another group since the lock was taken. */
+        if (s->call->is_replay && serving_is_foreign(s, k.shard, k.key, key_len))
+            continue;
+
+        s->prefetch.rows_left = count - i - 1;
+        code = lock_key(s, mode, &k, bytes, err);
+        if (code || s->result->status != TXN_OK)
+            return code;
+
+        code = txn_memory_check(s->g, &s->call->txn, err);
+        if (code || !serving_pace(s, i))
+            return code;
+    }
+    return 0;
 }
 
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -381,61 +510,24 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct buf bytes = {.task = task};
     int code = serving_begin(&s, &in, err);
+
     uint8_t mode = buf_take_u8(&in);
-    bool without_row = mode & TXN_LOCK_WITHOUT_ROW || call->is_replay;
     s.wait = buf_take_u8(&in);
-    uint64_t n = buf_take_varint(&in);
-    s.claim.mode = without_row ? KV_LOCK_NONE : mode;
+    uint64_t count = buf_take_varint(&in);
+    s.claim.mode = is_without_row(&s, mode) ? KV_LOCK_NONE : mode;
     s.prefetch.rest = &in;
     if (call->answer_prefix)
         buf_put(&result->body, call->answer_prefix->data, call->answer_prefix->len);
-    for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
-        if ((code = serving_claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
-            break;
-        size_t key_len;
-        bool fresh = false;
-        uint8_t own = LOCK_OP_NONE, answer = KV_ROW_SKIPPED;
-        struct lock_row *row = NULL;
-        uint16_t shard = (uint16_t)buf_take_varint(&in);
-        const uint8_t *key = buf_take_sized(&in, &key_len);
-        if (in.bad)
-            break;
-        if (call->is_replay && serving_is_foreign(&s, shard, key, key_len))
-            continue;
-        s.prefetch.rows_left = n - i - 1;
-        code = serving_need_tablet(&s, shard, err);
-        if (!code && result->status == TXN_OK && !without_row && mode >= KV_LOCK_SHARE)
-            code = serving_refuse_newer(&s, key, (uint32_t)key_len, err);
-        if (!code && result->status == TXN_OK && s.claimed)
-            code = serving_find_own(&s, &own, err);
-        else if (!code && result->status == TXN_OK)
-            code = serving_lock_row(&s, shard, key, (uint32_t)key_len, mode & ~TXN_LOCK_WITHOUT_ROW,
-                                    &row, &fresh, &own, err);
-        buf_reset(&bytes);
-        if (row && without_row)
-            answer = grant_key(&s);
-        else if (!code && (row || (s.claimed && result->status == TXN_OK)))
-            code = judge_row(&s, own, key, (uint32_t)key_len, &bytes, &answer, err);
-        if (code || result->status != TXN_OK)
-            break;
-        if (row && fresh && is_vacated(&s, answer))
-            lock_release(&g->locks, s.txn, row);
-        else if (row && txn_announces_write(call, answer))
-            txn_announce_write(s.txn, row);
-        if (s.claimed)
-            s.claimed->kept = !is_vacated(&s, answer);
-        buf_put_u8(&result->body, mark_wait(&s, mode, answer));
-        if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
-            put_changed(&s, &bytes);
-        if (result->status != TXN_OK)
-            break;
-        code = txn_memory_check(g, &call->txn, err);
-        if (code || !serving_pace(&s, i))
-            break;
-    }
+
+    if (!code)
+        code = lock_keys(&s, mode, count, &in, &bytes, err);
     code = serving_end_claims(&s, code, err);
+
+    /* A replica may be checking these keys under a lease, without a lock (U8). */
     if (!code && mode == KV_LOCK_UPDATE && g->leased_tables.count)
         code = serving_await_key_checks(&s, err);
+
+    /* The rest of the request is a question about keys that it does not lock. */
     if (!code && call->flags & TXN_CALL_FINDS_WRITERS)
         code = find_writers(&s, &in, err);
     if (!code && mode == TXN_LOCK_FOLLOW)
@@ -443,7 +535,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
     buf_done(&bytes);
-    /* kv_session_lock_persist may want it */
+
+    /* A single lock stays in memory, where kv_session_lock_persist may look for it. */
     if (code || result->status != TXN_OK || s.txn->lock_count == 1)
         return code;
     return serving_spill_if_big(&s, err);

@@ -12,8 +12,7 @@ bool txn_inherit_is_allowed(const struct txn_group *g, const struct lsm *lsm)
         schema && schema->home == schema->id && schema->id >= PLACE_SYSTEM_STORAGES;
 
     /* Bulk loads write and remove rows without row locks. */
-    return is_user_table && store_level(g->kv->store) >= KV_LEVEL_LIVE_DATA &&
-           !txn_state_bulk(g->group, schema->id, NULL);
+    return is_user_table && !txn_state_bulk(g->group, schema->id, NULL);
 }
 
 int txn_inherit_shorten(struct task *task, struct txn_group *g, const struct txn_item *row,

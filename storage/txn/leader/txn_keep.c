@@ -6,13 +6,13 @@
  * new leader begins with them. They end by an entry too: when the session gives them back, or when
  * its node is down and their lease has run out (kv_lock_lease.h).
  *
- * From REGION_LEVEL on, two more messages exist (kv_advisory.h):
+ * Two more messages exist (kv_advisory.h):
  *
  *     KEEP with the body of a LOCK          -> u8 enum kv_row_result
  *     ADVISORY_HOLDERS table (varint),      -> n x (u32 node, u32 boot epoch, u64 transaction,
  *                      start, end (sized)           u8 is a session lock)
  *
- * From LOCK_FAMILY_LEVEL on, the field `session` of a session lock's LOCK and KEEP requests, and of
+ * The field `session` of a session lock's LOCK and KEEP requests, and of
  * its log entry, is the family that it joins, or 0 (transactions.md, L12).
  */
 #include <assert.h>

@@ -166,7 +166,7 @@ struct txn_use {
     uint64_t storage;
     uint32_t version;
     uint16_t shard;
-    uint8_t mode; /* An enum kv_table_lock. */
+    enum kv_table_lock mode;
     /* Whether to record that the transaction holds `mode`, because it is about to lock rows. */
     bool notes;
     bool is_replay; /* An earlier leader admitted it, perhaps under an older minor version. */

@@ -109,8 +109,7 @@ bool txn_permit_grant(struct txn_group *g, const struct txn_call *write)
 
 void txn_permit_inherit(struct txn_group *g, node_id gateway)
 {
-    if (store_level(g->kv->store) >= INSERT_PERMIT_LEVEL)
-        note_permit(g, gateway, LOCK_ANY_TABLE);
+    note_permit(g, gateway, LOCK_ANY_TABLE);
 }
 
 /* ---- recalling ---- */

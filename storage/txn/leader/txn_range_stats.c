@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "storage/lsm/lsm_weigh.h"
+#include "storage/lsm/transfer/lsm_weigh.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/kv_size.h"

@@ -1,6 +1,6 @@
 /* txn_range_stats.h: answers TXN_OP_RANGE_STATS, the requests for estimates of tablets.
  *
- * The operation needs KV_RANGE_LEVEL. Its body begins with an enum txn_stats_kind (u8). All numbers
+ * The operation's body begins with an enum txn_stats_kind (u8). All numbers
  * are varints, and a span is encoded as in range_map.h.
  *
  *     range   := storage, shard, span

@@ -51,7 +51,6 @@ static int commit_items(struct task *task, struct reconciling *r, uint8_t *statu
     struct txn_command head = {.kind = TXN_COMMIT,
                                .flags = TXN_FREES,
                                .txn = {kv->self, kv->boot_epoch, number},
-                               .generation = txn_state_generation(r->g->group),
                                .ts = txn_group_choose_ts(r->g),
                                .n_items = r->item_count};
     struct buf entry = {0};

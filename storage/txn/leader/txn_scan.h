@@ -23,7 +23,7 @@
  *     answer  := u8 done, resume span (varint), resume key (sized; empty: span not begun),
  *                counters, n batches, batch (sized) x n, wanted bytes (varint)
  *
- * Earlier releases neither send nor read the fields behind the spans and the batches.
+ * The fields behind the spans and the batches are optional.
  */
 #ifndef CAIRN_STORAGE_TXN_TXN_SCAN_H
 #define CAIRN_STORAGE_TXN_TXN_SCAN_H

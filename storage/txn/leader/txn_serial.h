@@ -21,12 +21,11 @@
 
 #include "storage/txn/group/txn_group.h"
 
-/* All flags but the first need KV_LEVEL_SCALE_OUT. */
 enum serial_enroll_flags {
     SERIAL_ENROLL_READ_ONLY = 1,
     SERIAL_ENROLL_LAZY = 2, /* The transaction enrolls only in the groups that it uses (V10). */
     SERIAL_ENROLL_LATE = 4, /* It already has its snapshot, which is the request's read_ts. */
-    SERIAL_ENROLL_FRAGMENTS = 8, /* Every move must carry it. This needs KV_RANGE_LEVEL. */
+    SERIAL_ENROLL_FRAGMENTS = 8, /* Every move must carry it. */
 };
 
 /* An ENROLL request registers a SERIALIZABLE transaction with the leader, and contains an OPEN

@@ -110,9 +110,8 @@ static void encode_record(const struct txn_group *g, const struct lock_txn *txn,
                                .n_items = count};
 
     size_t kept_len = head.ts ? buf_reader_left(&kept.items) : 0;
-    bool only_adds = kept_len && kept_len < items->len && OPTIMIZATION(table_lock_additions) &&
-                     store_level(g->kv->store) >= LOCK_ADDITIONS_LEVEL &&
-                     memcmp(items->data, kept.items.at, kept_len) == 0;
+    bool only_adds =
+        kept_len && kept_len < items->len && memcmp(items->data, kept.items.at, kept_len) == 0;
     size_t omitted_len = only_adds ? kept_len : 0;
     if (only_adds) {
         head.flags |= TXN_ADDS;

@@ -38,18 +38,12 @@ static bool has_false_edge(const struct wait_report *report, const struct buf *c
     return false;
 }
 
-static bool needs_every_report(const struct wait_report *report)
-{
-    return !OPTIMIZATION(changed_wait_reports) ||
-           rpc_version_of(report->g->kv->rpc, report->waiter.gateway).level < WAIT_REPORT_LEVEL;
-}
-
 void wait_report_update(struct wait_report *report, struct lock_txn *const *blockers,
                         uint32_t count)
 {
     mono_ns now = env_mono_ns(report->g->kv->env);
     /* If the list is full, each call may name other blockers. */
-    bool is_due = now >= report->repeat_at || count == TXN_EDGES_MAX || needs_every_report(report);
+    bool is_due = now >= report->repeat_at || count == TXN_EDGES_MAX;
     for (uint32_t i = 0; i < count && !is_due; i++)
         is_due =
             contains(&report->seen, &blockers[i]->id) && !contains(&report->sent, &blockers[i]->id);

@@ -8,7 +8,6 @@
  * - when a reported blocker has made way without ending, because it could close a false cycle;
  * - at growing intervals, because a report can be lost.
  *
- * A gateway of an earlier release searches only when it gets a report, and gets one at every call.
  */
 #ifndef CAIRN_STORAGE_TXN_LEADER_WAIT_REPORT_H
 #define CAIRN_STORAGE_TXN_LEADER_WAIT_REPORT_H

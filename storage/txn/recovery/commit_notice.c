@@ -49,8 +49,8 @@ bool commit_notice_send(struct kv_core *core, uint32_t group, const struct txn_f
 {
     struct kv *kv = core->kv;
     struct store_route route;
-    if (!OPTIMIZATION(commit_notices) || store_level(kv->store) < COMMIT_NOTICE_LEVEL ||
-        !store_route(kv->store, group, &route) || !route.leader_node)
+    if (!OPTIMIZATION(commit_notices) || !store_route(kv->store, group, &route) ||
+        !route.leader_node)
         return false;
     if (route.leader_node == kv->self)
         return deliver(kv, group, resolve);

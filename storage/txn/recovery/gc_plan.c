@@ -87,8 +87,6 @@ hlc_time gc_plan_make(struct txn_group *g, struct buf *gaps)
     struct time_ranges needed;
     needed_reads_select(&plan.needed, KV_ALL_DATABASES, &needed);
     hlc_time oldest = needed.items[0].first;
-    if (!OPTIMIZATION(version_gaps) || store_level(g->kv->store) < VERSION_GAPS_LEVEL)
-        return oldest;
 
     hlc_time written = g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock;
     plan.threshold = oldest > plan.threshold ? oldest : plan.threshold;

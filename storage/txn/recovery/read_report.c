@@ -93,7 +93,7 @@ static hlc_time encode_report(struct kv *kv, struct buf *out)
 
     buf_put_le64(out, oldest);
     bool has_details = needed.everywhere.count > 1 || needed.scoped_count;
-    if (has_details && store_level(kv->store) >= VERSION_GAPS_LEVEL)
+    if (has_details)
         needed_reads_put(out, &needed);
     return oldest;
 }

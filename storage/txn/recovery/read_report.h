@@ -5,7 +5,7 @@
  * READ_REPORT_NS, and its reads are then refused. In a large cluster, a node reports only while it
  * has a read that is older than the retention time. A message of TXN_METHOD_ACTIVE is:
  *
- *     0  u64 the oldest timestamp    8  all timestamps (needed_reads.h), from VERSION_GAPS_LEVEL on
+ *     0  u64 the oldest timestamp    8  all timestamps (needed_reads.h), unless redundant
  *
  * A message without the second part stands for all timestamps from the oldest on.
  */

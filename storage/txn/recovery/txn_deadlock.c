@@ -26,7 +26,7 @@
  *             alone, in its name. KILL_YIELDS is followed by since (u64) and the ids of the
  *             transactions before and after it in the cycle
  *     GATEWAY id -> known (u8), committing (u8)
- *             A byte after the id, which earlier releases ignore, asks for the outcome. While its
+ *             A byte after the id asks for the outcome. While its
  *             resolves are queued, the answer continues with outcome (u8), epoch (u32), ts (u64)
  */
 #include <stdio.h>
@@ -39,8 +39,6 @@
 
 enum {
     PATH_MAX_LEN = 128,
-    FIRST_VERSION_PATH = 32,
-    FIRST_VERSION_EDGES = 4,
     WHAT_MAX_LEN = 96,
     LOOKS_MAX = 8, /* circles found in vain before a transaction gives way all the same */
 };
@@ -78,11 +76,6 @@ static void take_edge(struct buf_reader *in, struct txn_edge *edge)
     edge->started = buf_take_le64(in);
 }
 
-static bool is_first_version(struct kv *kv, node_id node)
-{
-    return node != kv->self && !rpc_version_of(kv->rpc, node).build; /* it does not tell */
-}
-
 /* Returns false if the message was certainly dropped. */
 static bool send_bytes(struct kv *kv, struct core *core, node_id to, uint16_t method,
                        struct buf *take_bytes)
@@ -105,8 +98,7 @@ bool txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_tim
                     struct lock_txn *const *others, uint32_t n)
 {
     struct buf message = {0};
-    uint32_t max = is_first_version(g->kv, waiter->gateway) ? FIRST_VERSION_EDGES : TXN_EDGES_MAX;
-    n = n < max ? n : max;
+    n = n < TXN_EDGES_MAX ? n : TXN_EDGES_MAX;
     kv_txn_id_put(&message, waiter);
     buf_put_le32(&message, group_id(g->group));
     buf_put_u8(&message, (uint8_t)n);
@@ -178,8 +170,6 @@ static void send_probe(struct kv *kv, struct core *core, const struct kv_txn_id 
                        const struct path *path)
 {
     struct buf message = {0};
-    if (path->n > FIRST_VERSION_PATH && is_first_version(kv, target->gateway))
-        return;
     kv_txn_id_put(&message, target);
     buf_put_u8(&message, (uint8_t)path->n);
     for (uint32_t i = 0; i < path->n; i++)
@@ -194,7 +184,7 @@ static void send_probe(struct kv *kv, struct core *core, const struct kv_txn_id 
     }
     for (uint32_t i = 0; i < path->n; i++)
         buf_put_u8(&message, path->steps[i].soft);
-    for (uint32_t i = 0; i < path->n && store_level(kv->store) >= LOCK_YIELD_LEVEL; i++)
+    for (uint32_t i = 0; i < path->n; i++)
         buf_put_u8(&message, path->steps[i].remedy);
     send_bytes(kv, core, target->gateway, TXN_METHOD_PROBE, &message);
 }
@@ -217,9 +207,9 @@ static bool take_path(struct buf_reader *in, struct path *path)
         step->what = (const char *)buf_take_sized(in, &len);
         step->what_len = len < WHAT_MAX_LEN ? (uint32_t)len : WHAT_MAX_LEN;
     }
-    for (uint32_t i = 0; i < path->n && buf_reader_left(in); i++) /* older nodes do not say */
+    for (uint32_t i = 0; i < path->n; i++)
         path->steps[i].soft = buf_take_u8(in);
-    for (uint32_t i = 0; i < path->n && buf_reader_left(in); i++)
+    for (uint32_t i = 0; i < path->n; i++)
         path->steps[i].remedy = buf_take_u8(in);
     return !in->bad;
 }

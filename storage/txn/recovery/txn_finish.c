@@ -200,10 +200,7 @@ static void put_items(struct finisher *f, struct list *taken, struct buf *comman
         assert(f->n_urgent >= item->is_urgent);
         f->n_urgent -= item->is_urgent;
         f->n_items--;
-        if (store_level(f->core->kv->store) >= COMMIT_NOTICE_LEVEL)
-            txn_finish_put_compact(command, &finish);
-        else
-            txn_finish_put(command, &finish);
+        txn_finish_put_compact(command, &finish);
         n++;
     }
     if (!f->n_items)

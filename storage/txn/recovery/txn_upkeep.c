@@ -546,7 +546,7 @@ static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
 /* Returns whether the group has the holds that were set before it existed (kv_hold.h, rule 5). */
 static bool inherit_holds(struct task *task, struct txn_group *g)
 {
-    if (!txn_hold_is_new_group(g->group) || store_level(g->kv->store) < KV_RANGE_LEVEL)
+    if (!txn_hold_is_new_group(g->group))
         return true;
 
     struct txn_call call = {.op = TXN_OP_HOLDS,

@@ -68,7 +68,7 @@ enum txn_remedy txn_yield_remedy(const struct kv_txn *txn, const struct txn_wait
                                  const struct kv_txn_id *waiter)
 {
     const struct kv_yield *yield = txn->waits.yield;
-    if (!yield || !wait->n || store_level(txn->kv->store) < LOCK_YIELD_LEVEL)
+    if (!yield || !wait->n)
         return TXN_NO_REMEDY;
     if (wait == &txn->waits.outside)
         return yield->state == KV_YIELD_PAUSED ? TXN_CAN_RESUME : TXN_NO_REMEDY;

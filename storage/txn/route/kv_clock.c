@@ -45,8 +45,8 @@ static bool is_service_required(const struct kv_core *core)
 
 bool kv_clock_is_far(const struct kv *kv)
 {
-    return txn_group_is_far(kv, PLACE_SYSTEM_GROUP) && store_level(kv->store) >= REGION_LEVEL &&
-           clock_service_is_used(kv) && OPTIMIZATION(distant_clock_service);
+    return txn_group_is_far(kv, PLACE_SYSTEM_GROUP) && clock_service_is_used(kv) &&
+           OPTIMIZATION(distant_clock_service);
 }
 
 /* Returns what to add to the wall clock, so that the promise has not fallen behind it when the
@@ -90,8 +90,7 @@ static bool ask_service(struct task *task, struct round *round)
     struct err ignored;
     uint8_t body[9] = {0};
 
-    bool is_for_commits = !round->is_for_snapshot && store_has_regions(kv->store) &&
-                          store_level(kv->store) >= REGION_LEVEL;
+    bool is_for_commits = !round->is_for_snapshot && store_has_regions(kv->store);
     uint64_t expires_ns = env_boot_ns(kv->env) + CLOCK_GRANT_NS;
     store_le64(body, hlc_wall_us(kv->hlc) + choose_lead_us(kv));
     call.body = body;

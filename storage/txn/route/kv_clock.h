@@ -1,6 +1,6 @@
 /* kv_clock.h: finds a timestamp above every acknowledged commit without asking every Raft group,
  * and delays the acknowledgment and the readers of a commit until such timestamps cover it
- * (transactions.md, R12 to R15). The requests need KV_LEVEL_SCALE_OUT.
+ * (transactions.md, R12 to R15).
  *
  *     TXN_METHOD_CLOCK  request   the sender's clock (u64), its membership version (u32)
  *                       response  the receiver's clock (u64), or empty if it must not be relied on

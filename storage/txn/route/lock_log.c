@@ -50,7 +50,7 @@ uint16_t lock_log_begin_request(struct kv_txn *txn, struct kv_part *part, size_t
     struct lock_log *log = part->log;
     if (!log) {
         /* A log must begin with the first lock, and helps only if another node can take over. */
-        if (part->incarnation || !OPTIMIZATION(lock_reclaim) ||
+        if (part->incarnation || txn->kv->faults & TXN_FAULT_LOCKS_UNCHECKED ||
             node_set_count(store_nodes(txn->kv->store)) == 1)
             return 0;
 

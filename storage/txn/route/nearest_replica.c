@@ -30,8 +30,8 @@ bool txn_group_is_far(const struct kv *kv, uint32_t group)
 
 node_id nearest_replica_find(struct kv *kv, uint32_t group)
 {
-    if (!store_has_regions(kv->store) || store_level(kv->store) < REGION_LEVEL ||
-        !OPTIMIZATION(nearest_replica) || read_index_replica(kv, group))
+    if (!store_has_regions(kv->store) || !OPTIMIZATION(nearest_replica) ||
+        read_index_replica(kv, group))
         return 0;
     struct node_set region = node_set_without(store_region_nodes(kv->store, kv->self), kv->self);
     struct node_set replicas = store_group_readers(kv->store, group);

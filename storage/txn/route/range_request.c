@@ -92,8 +92,6 @@ static int request_move(struct task *task, struct kv *kv, struct kv_ranges range
     *done_count = 0;
     if (!ranges.count)
         return 0;
-    if (kv_level_known(task, kv, KV_RANGE_LEVEL, "split or move a tablet", err))
-        return err->code;
 
     struct kv_range *sorted = mem_alloc(ranges.count * sizeof *sorted);
     memcpy(sorted, ranges.items, ranges.count * sizeof *sorted);
@@ -149,7 +147,7 @@ int kv_range_refresh(struct task *task, struct kv *kv, const struct kv_schema *s
                      struct err *err)
 {
     bool may_move = schema->home >= PLACE_SYSTEM_STORAGES && !kv_is_temp(schema->id);
-    if (!may_move || store_level(kv->store) < KV_RANGE_LEVEL)
+    if (!may_move)
         return 0;
 
     uint32_t groups[TXN_GROUP_ID_MAX], asked_count = 0, count;

@@ -25,8 +25,7 @@ struct txn_group *read_index_replica(struct kv *kv, uint32_t group)
 {
     struct txn_group *g = txn_local_group(kv, group);
     struct store_route route;
-    if (!g || store_level(kv->store) < KV_LEVEL_ROUND_TRIPS ||
-        !store_route(kv->store, group, &route))
+    if (!g || !store_route(kv->store, group, &route))
         return NULL;
     for (uint32_t i = 0; i < route.n_replicas; i++)
         if (route.nodes[i] == kv->self)

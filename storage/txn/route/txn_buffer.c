@@ -77,7 +77,7 @@ static bool ignores_own_writes(uint8_t op)
 {
     return op == TXN_OP_PROPOSE || op == TXN_OP_LOOK || op == TXN_OP_ABORT || op == TXN_OP_CANCEL ||
            op == TXN_OP_KEPT || op == TXN_OP_PARKED || op == TXN_OP_END || op == TXN_OP_BULK ||
-           op == TXN_OP_COPY || op == TXN_OP_VOID;
+           op == TXN_OP_VOID;
 }
 
 /* Returns the state of the request's transaction in its group if writes are buffered there. */

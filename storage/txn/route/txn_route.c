@@ -53,11 +53,6 @@ int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
     return e.code;
 }
 
-bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len)
-{
-    return body_len > BUF_LONG && rpc_version_of(kv->rpc, node).level >= TXN_ASIDE_LEVEL;
-}
-
 /* ---- sending -------------------------------------------------------------------------------- */
 
 /* On a slow link, requests must not queue behind long ones, and renewals of locks behind any.
@@ -66,8 +61,7 @@ static enum rpc_class choose_class(const struct kv *kv, node_id to, const struct
 {
     if (call->op == TXN_OP_KEPT)
         return RPC_CONSENSUS;
-    if (call->body_len > ROWS_BODY_BYTES && OPTIMIZATION(paced_replication) &&
-        store_round_trip_us(kv->store, to) > NEAR_ROUND_TRIP_US)
+    if (call->body_len > ROWS_BODY_BYTES && store_round_trip_us(kv->store, to) > NEAR_ROUND_TRIP_US)
         return RPC_BULK;
     return call->body_len > BUF_LONG ? RPC_BULK : RPC_STATEMENT;
 }
@@ -80,7 +74,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     struct rpc_reply reply;
     struct err lost;
     struct txn_call head = *call;
-    bool aside = txn_body_is_payload(kv, to, call->body_len);
+    bool aside = call->body_len > BUF_LONG;
     *maybe = false;
     if (aside)
         head.body_len = 0;

@@ -36,9 +36,6 @@ void txn_post(struct task *task, struct kv *kv, const struct kv_txn *txn,
 int txn_ask_local(struct task *task, struct kv *kv, struct txn_group *g,
                   const struct txn_call *call, struct txn_result *result,
                   struct err *err) MUST_CHECK;
-/* Returns whether a body of this length is sent to `node` as a separate RPC payload, which avoids a
- * copy. That is done for long bodies if both nodes support it. */
-bool txn_body_is_payload(const struct kv *kv, node_id node, size_t body_len);
 /* Makes a call that commits depend on the leases of its node (R20) and of its session's advisory
  * locks (L9). Returns whether either applies, in which case the call expires. */
 bool txn_call_fence(const struct kv_txn *txn, struct txn_call *call);

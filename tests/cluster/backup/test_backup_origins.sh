@@ -1,6 +1,5 @@
 #!/bin/sh
 # A restore and a standby have the replication origins, with the positions that belong to their rows.
-# The primary begins at cluster version 14, whose backups have no origins.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/standby.sh"
 . "$(dirname "$0")/../support/stores.sh"
@@ -26,11 +25,7 @@ on 4 "SELECT FROM pg_replication_origin_create('own'), pg_replication_origin_cre
 at 1 0 'continuous=on' backup schedule "$DIR/archive" --continuous --with-indexes --pace 100 --wait
 at 4 0 'applied up to' standby follow "$DIR/archive" --wait
 await_applied 4 1
-check 'the standby before the finalization' '|0/20' "$(state_of 4)"
-at 1 0 'is finalized' upgrade finalize --wait
-await_applied 4 1 # The round that is under way can still have the former version.
-await_applied 4 1
-check 'the standby gets an origin that has not changed' 'copier=0/20|0/20' "$(state_of 4)"
+check 'the standby gets the origin' 'copier=0/20|0/20' "$(state_of 4)"
 check 'it cannot change origins' 1 "$(on 4 "SELECT pg_replication_origin_advance('copier', '0/1')" | grep -c 'during recovery')"
 
 on 1 "SELECT FROM pg_create_logical_replication_slot('unread', 'test_decoding')"

@@ -134,7 +134,6 @@ names_in_sources() {
     logged_events | sed 's/^\([^ ]*\).*/event \1/'
     product_sources | grep -o '\\"[a-z_0-9]*\\":' | sed 's/^..\(.*\)...$/key \1/'
     sed -n 's|^ *{"\(/[^"]*\)", .*|route \1|p' server/http/*.c
-    sed -n 's/^[A-Z]*(\([a-z_0-9]*\)[,)].*/optimization \1/p' base/config/optimization.def
     # A plan node's name is the start of a string, up to a relation or a number. Join types are separate.
     cat planner/opt/emit/*.c | grep -o '" \{0,1\}[A-Z][A-Za-z%: -]*"' | grep '[a-z]' |
         sed 's/" *//g; s/%[a-z]//g; s/ using .*//; s/ on .*//; s/:.*//; s/  */ /g; s/^/plan /'

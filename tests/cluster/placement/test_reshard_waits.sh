@@ -2,7 +2,7 @@
 # An automatic copy waits for the users of its table and keeps its work. It holds up neither other
 # tables nor other statements on its own. The status says why a table is not split.
 # The tables are hashed without an option, as an earlier release leaves them, and move to ranges.
-OPTIMIZATIONS=${OPTIMIZATIONS:-normal},reshard_as_job=normal,reshard_patience_ms=eager
+OPTIMIZATIONS=${OPTIMIZATIONS:-normal},reshard_patience_ms=eager
 OPTIMIZATIONS=$OPTIMIZATIONS,sustained_load_seconds=eager
 OPTIMIZATIONS=$OPTIMIZATIONS,automatic_stall_ms=eager,copy_lock_attempts=eager,online_rewrite_bytes=eager
 . "$(dirname "$0")/../support/common.sh"

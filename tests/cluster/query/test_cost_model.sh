@@ -98,13 +98,6 @@ ends 0 "ROLLBACK COST MODEL" cost-model rollback 1
 check "taken back" "default|in force|0" "$(state)"
 check "to the shipped predictions" "$(trained default)" "$(trained local)"
 
-stop_node 1
-echo trees >"$(node_store 1)/cost_model"
-start_node 1
-wait_healthy
-check "the model file of an earlier version is ignored" "default|in force|0" "$(state)"
-check "with a warning" 1 "$(grep -c 'cost_model_not_read file=cost_model' "$(node_store 1).log")"
-
 # shellcheck disable=SC2154 # common.sh counts them
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

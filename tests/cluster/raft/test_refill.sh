@@ -4,8 +4,8 @@
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/metrics.sh"
 
-# Without follower_log_retention, a node truncates its Raft logs when it stops.
-FIXED_LEADERS=1 OPTIMIZATIONS=follower_log_retention=off SETTINGS='rebalance_delay = -1
+# With retained_log_lost, a node truncates its Raft logs when it stops.
+FIXED_LEADERS=1 OPTIMIZATIONS=retained_log_lost=retry SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"
 for n in 1 2 3; do od -An -tx1 -N32 /dev/urandom | tr -d ' \n' >"$DIR/key$n"; done
 start_encrypted() { start_node "$1" --store-key "file:$DIR/key$1"; }

@@ -24,7 +24,7 @@ restart() {
     eventually sql "$(node_url "$1")" -c 'SELECT 1'
 }
 
-OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}follower_log_retention=off SETTINGS='rebalance_delay = -1
+OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}retained_log_lost=retry SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"
 sql "$(node_url 2)" -c 'CREATE TABLE old (id int PRIMARY KEY, v bytea)' -c 'CREATE TABLE t (LIKE old INCLUDING ALL)' || exit 1
 insert old 1 4000
@@ -40,7 +40,7 @@ rm "$small/filler"
 wait_healthy
 round_is 'an ingest on a full disk' $?
 
-# Without follower_log_retention, the other nodes truncate their Raft logs when they stop. Node 1
+# With retained_log_lost, the other nodes truncate their Raft logs when they stop. Node 1
 # therefore needs a snapshot afterwards.
 fall_behind() { # FIRST LAST [STATEMENT to run before the insert]
     pause_node 1

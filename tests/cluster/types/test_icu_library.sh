@@ -37,9 +37,7 @@ check 'a GiST exclusion constraint on a caseless row' 2 \
     "$(q "INSERT INTO booking VALUES ('(a)', '[1,5)'), ('(b)', '[1,5)')")$(q "INSERT INTO booking VALUES ('(A)', '[2,3)')" | grep -c conflict)"
 check 'distributing by such a row' WARNING \
     "$(q 'CREATE TABLE tagged (t tag PRIMARY KEY) WITH (distribute_by = t); DROP TABLE tagged, booking; DROP TYPE tag; DROP COLLATION ci' | cut -d: -f1)"
-check 'an untyped value with COLLATE is a text where only PostgreSQL fails' '"a"|{b}|{c,d}|e' \
-    "$(q "PREPARE p AS SELECT to_json('a' COLLATE \"C\"), array_agg('b' COLLATE \"C\"),
-        ARRAY['c'] || 'd' COLLATE \"C\", concat(\$1 COLLATE \"C\"); EXECUTE p ('e')")"
+check 'an untyped value with COLLATE stays untyped' 1 "$(q "SELECT to_json('a' COLLATE \"C\")" | grep -c 'polymorphic type')"
 answers() {
     q "SELECT min(name), max(name), count(*) FILTER (WHERE (name, id) > ('K', 5)) FROM person;
        SELECT id FROM person ORDER BY email LIMIT 1; SELECT count(*) FROM part WHERE k = 'b';

@@ -1,36 +1,11 @@
 #!/bin/sh
-# Definitions with the SQL of PostgreSQL 16 to 18 need cluster version 13, keep their functions
-# beside a user's own, and survive templates, dumps and backups.
+# Definitions with the SQL of PostgreSQL 16 to 18 keep their functions beside
+# a user's own, and survive templates, dumps and backups.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
 . "$(dirname "$0")/../support/stores.sh"
 unpack_store format8
 NODES=1 start_cluster "$1"
-machine 2 # A second node keeps the cluster from finalizing itself.
-start_node 2
-eventually sql "$(node_url 2)" -c 'SELECT 1'
-
-is_gated() { check "$1" 1 "$(q "BEGIN; $1; ROLLBACK" | grep -c '^ERROR.* the upgrade .*is finalized')"; }
-for expression in 'uuidv7()' 'random(1, 2)' 'any_value(1)' 'now() AT LOCAL' "'1' IS JSON" 'json_array(1)' \
-    system_user 1::bytea "text 'a' COLLATE pg_c_utf8" "xmlserialize(CONTENT 'a' AS text INDENT)" \
-    "json_value('1', '\$')" 'json_object(1: 2)' "a FROM json_table('1', '\$' COLUMNS (a int))"; do
-    is_gated "CREATE VIEW x AS SELECT $expression"
-done
-is_gated 'CREATE TABLE x (a json DEFAULT json_scalar(1))'
-is_gated 'CREATE TABLE x (a text COLLATE unicode)'
-is_gated "CREATE COLLATION x (provider = builtin, locale = 'C')"
-is_gated 'SELECT pg_current_snapshot()'
-is_gated "SET postgresql_version = 18; SELECT interval 'infinity'"
-is_gated "SELECT jsonpath '\$.date()'"
-is_gated 'CREATE ROLE x; GRANT pg_monitor TO x WITH SET FALSE'
-for setting in "maps = 'a b c'" "rules = 'host all all all password'" "rules = 'local all all peer map=a'" \
-    "rules = 'host all a\"b\" all trust'"; do
-    check "$setting" 1 "$(q "ALTER SYSTEM SET login_$setting" | grep -c '^ERROR.* the upgrade .*is finalized')"
-done
-check 'a frame with an interval' 1 "$(q "SELECT count(*) OVER (ORDER BY now() RANGE '1 day' PRECEDING)")"
-check 'what is stored in the old forms' 16 "$(q 'CREATE VIEW old_forms AS SELECT * FROM (SELECT 0x10); TABLE old_forms')"
-eventually status upgrade check --wait
-check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
 
 q "CREATE DATABASE newer LOCALE 'en_US.UTF-8'"
 check 'definitions' '' "$(DB=newer q "CREATE DOMAIN amount AS int CHECK (VALUE > 0);

@@ -1,6 +1,5 @@
 #!/bin/sh
-# Every kind of definition that cluster version 12 stored (stores/definitions.sql) keeps working,
-# and the newer forms of stored text are written only after finalization.
+# Every kind of definition that cluster version 12 stored (stores/definitions.sql) keeps working.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
 . "$(dirname "$0")/../support/stores.sh"
@@ -28,20 +27,9 @@ is_unchanged() {
         SELECT count(*) FROM pg_index WHERE indrelid = 'attached'::regclass" | xargs)"
     check "$1: dependencies" 'ERROR:  2BP01' "$(try 'DROP SEQUENCE counter')"
 }
-# Prints whether a body, a constant, an operator and a cast are stored as cluster version 12 does.
-has_older_forms() {
-    try "CREATE FUNCTION fresh() RETURNS int RETURN score('sad');
-         CREATE TABLE fresh (a regtype DEFAULT 'mood', b bool DEFAULT (1 OPERATOR(\"json_table\".<<<) 2));
-         CREATE POLICY fresh ON fresh USING ('sad'::mood::int > 0);
-         SELECT prosqlbody::text = 'SELECT score(''sad'')' FROM pg_proc WHERE proname = 'fresh';
-         SELECT adbin::text ~ 'mood|json_table' FROM pg_attrdef WHERE adrelid = 'fresh'::regclass;
-         SELECT polqual::text LIKE '%> 0' FROM pg_policy WHERE polname = 'fresh'" | xargs
-}
 
 is_unchanged 'after the upgrade'
-check 'the forms that an older node can read' 't t t t' "$(has_older_forms)"
 check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
-check 'the newer forms' 'f f f f' "$(has_older_forms)"
 check_silent 'a later cast' q "CREATE FUNCTION face(mood) RETURNS text RETURN '?'; CREATE CAST (mood AS text) WITH FUNCTION face"
 is_unchanged 'after finalizing'
 check 'findings' '' "$(findings)"

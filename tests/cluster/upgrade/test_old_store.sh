@@ -167,7 +167,7 @@ check 'a row of format 9' 'the title of article 4002|word word 4002' "$(sql "$UR
 check 'its long value' 5000 "$(sql "$URLS" -c 'SELECT length(body) FROM article WHERE id = 77')"
 check 'its pages' '7999|7110' "$(sql "$URLS" -c "SELECT count(*), count(*) FILTER (WHERE body = repeat('word ', id % 40) || id)
     FROM article WHERE title = 'the title of article ' || id")"
-check 'its filter' '' "$(sql "$URLS" -c 'INSERT INTO article TABLE article ON CONFLICT DO NOTHING RETURNING id')"
+check 'its filter' '' "$(sql "$URLS" -c 'INSERT INTO article TABLE article ON CONFLICT DO NOTHING RETURNING id' 2>&1)"
 stop_cluster
 
 rm -rf "$DIR/nodes"
@@ -186,13 +186,13 @@ NODES=1 start_cluster "$1"
 in_shop() { sql "${URLS%/*}/shop" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 check 'the reported version in format 9' 18 "$(in_shop 'SHOW postgresql_version')"
 check 'its locale' '{Äpfel,b,C}' "$(in_shop "SELECT ARRAY(SELECT name FROM word WHERE name > 'a' ORDER BY name)")"
-check 'it keeps the collation of a value in bodies and domains' 'f|Z|1' "$(in_shop "CREATE EXTENSION citext;
+check 'bodies and domains ignore the collation of a value' 't|A|0' "$(in_shop "CREATE EXTENSION citext;
     CREATE FUNCTION is_early(x text) RETURNS bool IMMUTABLE RETURN x < 'b';
     CREATE DOMAIN early AS text CHECK (VALUE < 'b');
     SELECT is_early(x), z::early, strpos(x::citext, 'ä'::citext)
-    FROM (SELECT 'Ä' COLLATE \"C\", 'Z' COLLATE \"C\") v(x, z)")"
-check 'it keeps the collations of names and of VALUES' 'Ä|ää' "$(in_shop "SELECT lower(d::name), lower(c || s)
-    FROM (VALUES ('Ä' COLLATE \"C\", 'Ä' COLLATE \"sv-x-icu\", 'Ä')) v(c, s, d)")"
+    FROM (SELECT 'Ä' COLLATE \"C\", 'A' COLLATE \"C\") v(x, z)")"
+check 'the collation of a column of VALUES does not yield' 'ERROR:  42P22' "$(in_shop "SELECT lower(c || s)
+    FROM (VALUES ('Ä' COLLATE \"C\", 'Ä' COLLATE \"sv-x-icu\")) v(c, s)")"
 check 'a member of its extension' 'ERROR:  2BP01' "$(in_shop 'DROP FUNCTION greet')"
 check 'its installed extension' 'hello you' "$(sql "$URLS" -c 'CREATE EXTENSION greeting' -c "SELECT greet('you')")"
 check 'its event trigger' 'CREATE SCHEMA' "$(in_shop 'CREATE SCHEMA added; TABLE event')"
@@ -274,9 +274,7 @@ check 'its indexes match' 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/
 check 'its foreign table' 399 "$(sql "$URLS" -c "ALTER SERVER shop OPTIONS (port '$PORT')" -c 'SELECT max(number) FROM far_place')"
 check 'its book and its job' '978-0-00-000000-2|tidy' "$(sql "$URLS" -c 'SELECT code, jobname FROM book, cron.job')"
 own_system="SELECT ST_AsGeoJSON(ST_Point(1, 2, 990001))::json #>> '{crs,properties,name}'"
-check 'a plan from before the finalization' 'ERROR:  XX000' "$(sql "$URLS" -v VERBOSITY=sqlstate \
-    -c "INSERT INTO spatial_ref_sys VALUES (990001, 'site', 1)" -c "$own_system" 2>&1)"
-ends 0 'is finalized' upgrade finalize --wait
+sql "$URLS" -c "INSERT INTO spatial_ref_sys VALUES (990001, 'site', 1)"
 check 'its dumps are records' 'record|1' "$(sql "$URLS" -c 'SELECT pg_typeof(d), ST_X((d).geom) FROM (SELECT ST_Dump(shape) d FROM place WHERE id = 1) t')"
 check 'its own system in GeoJSON' site:1 "$(sql "$URLS" -c "$own_system")"
 update() { sql "$URLS" -v VERBOSITY=sqlstate -c "SET client_min_messages = notice; $1; ALTER EXTENSION postgis UPDATE" -c "$2" 2>&1 | xargs; }

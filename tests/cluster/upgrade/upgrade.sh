@@ -3,7 +3,7 @@
 # cluster is upgraded and downgraded node by node ROUNDS times, and is then upgraded and finalized.
 # DDL and the workloads of workloads.sh run at every mix of versions and during the finalization. If
 # NEW has a higher cluster version, the old program must then be refused. Otherwise it must still
-# work. OLD must be release 0.13 or later. `make upgrade-test` runs this script.
+# work. OLD must be the previous release. `make upgrade-test` runs this script.
 [ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/workloads.sh"
@@ -21,9 +21,10 @@ sql "$(node_url 1)" -c 'CREATE ROLE own' -c 'CREATE DATABASE owned OWNER own' \
     -c 'ALTER DATABASE owned SET role = own' || exit 1
 check_owned() { "$1/cairnctl" check --quiet --database owned --url "$(node_http 1)" 2>&1; }
 check "a database's stored role does not narrow the check" "$(check_owned "$old")" "$(check_owned "$new")"
-# These rows reach table files of the old format, and each mix of versions updates some of them.
+# These rows reach table files, and each mix of versions updates some of them.
 sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text) WITH (tablets = 6)' \
     -c 'INSERT INTO kept SELECT i, 0, repeat(md5(i::text), 8) FROM generate_series(1, 5000) i' || exit 1
+sql "$(node_url 1)" -f "$(dirname "$0")/older_results.sql" || exit 1
 make_tables
 WRITERS=3 start_load
 start_workloads
@@ -49,27 +50,17 @@ switch_to() { # BUILD_DIR NODE
     check "a rewrite through node $2" 0 $?
     check "the rows through node $2" "5000|$((changes * 50))" "$(sql_across_elections "$(node_url "$2")" \
         -c 'SELECT count(*), sum(n) FROM kept WHERE note = repeat(md5(id::text), 8)')"
+    # An index has the keys of both releases, and each node must answer by its own rules.
+    sql_across_elections "$(node_url "$2")" -c "INSERT INTO period VALUES (-$changes, '-5 months')"
+    for through in 1 2 3; do
+        check "an index with older results on node $through" t "$(sql_across_elections "$(node_url $through)" \
+            -c "SELECT count(*) = (SELECT count(*) FROM period WHERE length = '-5 months')
+                FROM period WHERE extract(quarter FROM length) = extract(quarter FROM interval '-5 months') AND length = '-5 months'")"
+    done
     await_progress
 }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
-}
-
-# Each statement is listed with its cluster version, and must be refused below that version.
-use_features() { # NODE CLUSTER_VERSION
-    check 'the OID of a new extension type' $(($2 >= 14)) "$(sql_across_elections "$(node_url "$1")" \
-        -c "BEGIN; CREATE EXTENSION citext; SELECT ('citext'::regtype::oid >= 16384)::int; ROLLBACK")"
-    while read -r version statement; do
-        pattern='^accepted'
-        [ "$2" -ge "$version" ] || pattern='cannot .* \(the upgrade .*is finalized\|runs an older version\)'
-        answer=$(sql_across_elections "$(node_url "$1")" -c "$statement" 2>&1 </dev/null && echo accepted)
-        check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$pattern")"
-    done <<'END'
-14 ALTER DATABASE cairn EXTENSION_TYPE_OIDS high
-14 CREATE TYPE mood AS ENUM ('glad', 'unused'); DELETE FROM pg_enum WHERE enumlabel = 'unused'; DROP TYPE mood
-14 SELECT pg_replication_origin_create(gen_random_uuid()::text)
-14 CREATE EXTENSION postgres_fdw; DROP EXTENSION postgres_fdw
-END
 }
 
 for round in $(seq "${ROUNDS:-1}"); do
@@ -78,7 +69,6 @@ for round in $(seq "${ROUNDS:-1}"); do
         # mixed.
         check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
-        [ $n = 2 ] || use_features $n "$old_level"
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
@@ -93,7 +83,6 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
-use_features 1 "$new_level"
 await_progress
 
 if [ "$new_level" -gt "$old_level" ]; then

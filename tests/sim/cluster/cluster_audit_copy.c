@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "storage/tablet/store.h"
 #include "storage/txn/group/txn_group.h"
 #include "tests/sim/cluster/cluster_audit.h"

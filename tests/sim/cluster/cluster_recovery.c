@@ -157,8 +157,9 @@ static void lose_majority(struct scene *s)
     if (s->survivor_lags) {
         s->unsafe_from = s->n_txns > WRITERS ? s->n_txns - WRITERS : 0;
         pause_ms(s->task, 25); /* The leader logs the earlier outcomes within 20 ms (C9). */
-        block(s, s->survivor, s->lost[0], true);
-        block(s, s->survivor, s->lost[1], true);
+                               /* The survivor would catch up through any node that it can reach. */
+        for (uint32_t other = 0; other < w->n; other++)
+            block(s, s->survivor, other, other != s->survivor);
         pause_ms(s->task, 2500);
     }
     work_insist(s->task, w->work, &s->c, "CREATE TABLE late (k int PRIMARY KEY) WITH (tablets = 3)",
@@ -175,6 +176,9 @@ static void lose_majority(struct scene *s)
         for (uint32_t other = 0; s->is_partition && other < w->n; other++)
             block(s, s->lost[i], other, other != s->lost[0] && other != s->lost[1]);
     }
+    for (uint32_t other = 0; other < w->n; other++)
+        if (other != s->lost[0] && other != s->lost[1])
+            block(s, s->survivor, other, false);
     s->is_paused = true;
 }
 
@@ -329,8 +333,6 @@ void recovery_scene_run(struct world *w)
         abort();
     s->w = w;
     s->survivor_lags = w->config->seed % 2;
-    if (s->survivor_lags) /* Otherwise the survivor would catch up through a bystander. */
-        optimization_values[OPTIMIZATION_ID_link_relay] = 0;
     s->is_partition = w->config->seed / 2 % 2;
     s->c.answer_ns = 60 * SIM_SECOND;
     s->c.log = w->config->verbose ? stderr : NULL;

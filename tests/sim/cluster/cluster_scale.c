@@ -100,11 +100,7 @@ static int count_and_queue(struct sock *sock, const struct file_iov *iov, int io
     struct rpc_header h;
     for (size_t at = 0; at + RPC_HEADER_BYTES <= iov[0].len && rpc_header_load(bytes + at, &h);
          at += (size_t)RPC_HEADER_BYTES + h.msg_len + h.payload_len) {
-        if (h.kind == RPC_CHUNK)
-            h.payload_len = 0; /* The loop continues with the frames inside it. */
-        bool accompanies_frames =
-            h.kind == RPC_TENANT || h.kind == RPC_CHUNK || h.kind == RPC_BARRIER;
-        if (h.kind < RPC_REQUEST || accompanies_frames)
+        if (h.kind < RPC_REQUEST || h.kind == RPC_TENANT)
             continue;
         m->sent++;
         if (rpc_kind_is_control(h.kind)) /* These follow the clock, like heartbeats. */

@@ -264,7 +264,7 @@ static void spoil_network(struct world *w, struct prng *prng)
 {
     uint32_t i = (uint32_t)prng_below(prng, w->n);
     uint32_t other = (i + 1 + (uint32_t)prng_below(prng, w->n - 1)) % w->n;
-    if (!w->config->versions && OPTIMIZATION(connection_probes) && prng_chance(prng, 0.2)) {
+    if (prng_chance(prng, 0.2)) {
         world_say(w, "a connection from node %u to node %u dies", i + 1, other + 1);
         sim_net_forget(w->sim, i, other, (uint32_t)prng_below(prng, 3));
     } else if (prng_chance(prng, 0.2)) {

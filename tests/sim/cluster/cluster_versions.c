@@ -23,8 +23,7 @@ static bool is_finalised(struct world *w, const struct machine *m)
     struct buf bytes = {0};
     struct err err;
     bool is = sim_disk_read(w->sim, m->i, "store/IDENTITY", &bytes) &&
-              !store_identity_decode(bytes.data, bytes.len, id, &err) &&
-              store_identity_level(id) > OLD_LEVEL;
+              !store_identity_decode(bytes.data, bytes.len, id, &err) && id->level > OLD_LEVEL;
     buf_done(&bytes);
     free(id);
     return is;

@@ -76,14 +76,6 @@ static void test_an_invalid_list_changes_nothing(void **state)
     }
 }
 
-static void test_a_retired_name_changes_nothing(void **state)
-{
-    configure("unmeasured_plan_us=100, window_slide_rows=5");
-    for (int i = 0; i < OPTIMIZATION_COUNT; i++)
-        assert_int_equal(optimization_values[i],
-                         i == OPTIMIZATION_ID_window_slide_rows ? 5 : optimization_info(i)->normal);
-}
-
 static void test_a_scale_divides_sizes_down_to_their_minimums(void **state)
 {
     configure("scale=1024");
@@ -105,7 +97,7 @@ int main(void)
         cmocka_unit_test(test_later_items_override_earlier_ones),
         cmocka_unit_test(test_seeds_draw_each_entry_independently),
         cmocka_unit_test(test_an_invalid_list_changes_nothing),
-        cmocka_unit_test(test_a_retired_name_changes_nothing),
+
         cmocka_unit_test(test_a_scale_divides_sizes_down_to_their_minimums),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

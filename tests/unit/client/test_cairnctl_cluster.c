@@ -17,14 +17,16 @@ static char *answer_of(int node, const char *alive, int leader, int term, int ap
                        int committed)
 {
     char *text;
-    int n = asprintf(&text,
-                     "{\"version\":\"0.1\",\"ready\":true,\"node\":%d,\"cluster\":\"c\",\"nodes\":["
-                     "{\"id\":1,\"alive\":%s,\"http\":\"h1:1\"},{\"id\":2,\"alive\":%s},"
-                     "{\"id\":3,\"alive\":%s}],\"groups\":[{\"id\":2,\"leader\":%d,\"term\":%d,"
-                     "\"applied\":%d,\"committed\":%d,\"quarantined\":false,\"replicas\":[2,3,1],"
-                     "\"tablets\":[{\"table\":\"a\\\"b\",\"rows\":%d}]}],\"sessions\":[{},{}]}\n",
-                     node, alive[0] == '1' ? "true" : "false", alive[1] == '1' ? "true" : "false",
-                     alive[2] == '1' ? "true" : "false", leader, term, applied, committed, node);
+    int n = asprintf(
+        &text,
+        "{\"version\":\"0.1\",\"ready\":true,\"node\":%d,\"cluster\":\"c\",\"nodes\":["
+        "{\"id\":1,\"votes\":true,\"alive\":%s,\"http\":\"h1:1\"},{\"id\":2,\"votes\":true,"
+        "\"alive\":%s},"
+        "{\"id\":3,\"votes\":true,\"alive\":%s}],\"groups\":[{\"id\":2,\"leader\":%d,\"term\":%d,"
+        "\"applied\":%d,\"committed\":%d,\"quarantined\":false,\"replicas\":[2,3,1],"
+        "\"tablets\":[{\"table\":\"a\\\"b\",\"rows\":%d}]}],\"sessions\":[{},{}]}\n",
+        node, alive[0] == '1' ? "true" : "false", alive[1] == '1' ? "true" : "false",
+        alive[2] == '1' ? "true" : "false", leader, term, applied, committed, node);
     assert_true(n > 0);
     return text;
 }

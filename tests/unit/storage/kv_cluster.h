@@ -29,9 +29,7 @@ struct node {
 struct cluster {
     int n;
     uint64_t spill_bytes; /* 1: every transaction is a big one */
-    bool first_version;   /* all nodes but the first say that they are */
     struct node nodes[NODES_MAX];
-    uint32_t level; /* The cluster version of new stores, or 0 for the first. */
 };
 
 static struct err err;
@@ -43,8 +41,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->node_id = (uint32_t)(((struct node *)((void **)arg)[1]) - c->nodes) + 1;
     id->n_data_groups = DATA_GROUPS;
     id->n_nodes = (uint32_t)c->n;
-    if (c->level)
-        id->level = c->level;
+    id->level = RPC_LEVEL;
     id->complete = true;
     for (int i = 0; i < c->n; i++)
         id->nodes[i].id = (uint32_t)i + 1;
@@ -69,8 +66,6 @@ static void start_node(struct task *task, struct cluster *c, int i)
         rt_ok(store_dir_update(task, dir, set_identity, (void *[]){c, n}, &err), &err);
     struct rpc_config rc = {
         .self = (uint32_t)i + 1, .cluster_id = {7}, .version = {.level = RPC_LEVEL, .build = 1}};
-    if (c->first_version && i > 0)
-        rc.version = (struct rpc_version){.level = 1};
     n->rpc = rpc_create(task->core->runtime, &rc);
     n->store_port = store_port_create(n->rpc);
     struct kv_node_config kc = {.runtime = task->core->runtime,
@@ -113,7 +108,7 @@ static void stop_node(struct task *task, struct cluster *c, int i)
 
 static void start_cluster(struct task *task, struct cluster *c, int n, uint64_t spill_bytes)
 {
-    *c = (struct cluster){.first_version = c->first_version, .level = c->level};
+    *c = (struct cluster){0};
     c->n = n;
     c->spill_bytes = spill_bytes;
     for (int i = 0; i < n; i++) {

@@ -42,6 +42,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->node_id = (uint32_t)(((struct node *)((void **)arg)[1]) - c->nodes) + 1;
     id->n_data_groups = DATA_GROUPS;
     id->n_nodes = (uint32_t)c->n;
+    id->level = RPC_LEVEL;
     id->complete = true;
     for (int i = 0; i < c->n; i++)
         id->nodes[i].id = (uint32_t)i + 1;

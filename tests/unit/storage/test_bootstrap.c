@@ -36,6 +36,7 @@ static void fill_stand(const struct world *w, int i, struct bootstrap_stand *s)
     const struct node *n = &w->nodes[i];
     *s = (struct bootstrap_stand){.answered = true,
                                   .same_list = true,
+                                  .level = RPC_LEVEL,
                                   .has_identity = n->has,
                                   .complete = n->has && n->complete,
                                   .nonce = (uint64_t)i};
@@ -66,6 +67,7 @@ static void offer(struct world *w, int i)
         struct store_identity *id = calloc(1, sizeof *id);
         id->cluster_id[0] = me->cluster;
         id->n_nodes = NODES;
+        id->level = RPC_LEVEL;
         id->node_id = (uint32_t)o + 1;
         for (int k = 0; k < NODES; k++)
             strcpy(id->nodes[k].rpc, w->list.addresses[k]);
@@ -244,6 +246,7 @@ static void test_messages(void **state)
     strcpy(stand.sql, "h:5432");
     stand.level = 6;
     stand.is_encrypted = true;
+    stand.cluster_version = 5;
     struct buf msg = {0};
     bootstrap_put_stand(&msg, &stand, &w.list);
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &w.list, &got, NULL), 0);
@@ -255,11 +258,12 @@ static void test_messages(void **state)
     assert_false(got.same_list);
     assert_int_equal(got.level, 6);
     assert_true(got.is_encrypted);
-    size_t older = msg.len - 5;      /* programs up to level 5 do not say theirs */
-    size_t previous = msg.len - 1; /* Those up to level 15 do not say whether they encrypt. */
+    assert_int_equal(got.cluster_version, 5);
+    /* Each of the last three fields is optional, so that a node can name any peer's release. */
+    size_t unversioned = msg.len - 4, unencrypted = unversioned - 1, oldest = unencrypted - 4;
     for (size_t cut = msg.len; cut-- > 0;)
         assert_true(!bootstrap_take_stand(msg.data, cut, &w.list, &got, NULL) ==
-                    (cut == older || cut == previous));
+                    (cut == oldest || cut == unencrypted || cut == unversioned));
     assert_false(got.is_encrypted);
     assert_int_equal(got.level, 0);
     msg.data[0] = 2;

@@ -829,7 +829,7 @@ static void run_behind_floor(struct task *task, void *arg)
     struct straggling s = {0};
     uint8_t body[14] = {0};
     init_straggling(task, &s, TXN_OP_COMMIT, 0);
-    store_le32(body + 4, txn_state_generation(s.g->group));
+    store_le32(body + 4, TXN_RESERVED);
     s.call.body = body;
     s.call.body_len = sizeof body;
     s.g->read_floor = far_ahead(&s);

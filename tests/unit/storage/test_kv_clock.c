@@ -252,7 +252,6 @@ static void prepare(struct fixture *f, const struct kv_txn_id *id, uint32_t epoc
     key_append(&key, &part, &one);
     txn_command_begin(&command,
                       &(struct txn_command){.kind = TXN_PREPARE,
-                                            .generation = 1,
                                             .txn = *id,
                                             .epoch = epoch,
                                             .anchor_group = PLACE_DATA_GROUPS_MAX,

@@ -44,7 +44,7 @@ static int set_up(void **state)
         peers[node].report = (struct store_report){0};
     }
 
-    store.level = EARLY_PREPARE_LEVEL;
+    store.level = RPC_LEVEL;
     store.n_routes = store.published_group_count = GROUP_COUNT;
     store.membership.has_regions = true;
     store.membership.version = RECORD_VERSION;

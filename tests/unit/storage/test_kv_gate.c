@@ -494,41 +494,12 @@ static void test_spilled(void **state)
     rt_test_run(run_all, &(struct shape){1, 3, 1});
 }
 
-/* A cluster with first-version nodes must refuse table locks, whose log entries those nodes do not
- * know. It must also refuse new columns for existing rows, which those nodes would lose. */
-static void run_first_version(struct task *task, void *arg)
-{
-    struct fixture f = {.c.first_version = true};
-    struct kv_rows_table fresh;
-    struct kv_read read;
-    uint8_t results[2];
-    start(task, &f, 2, 3, 0);
-    struct kv_txn *txn = begin(&f, 0);
-    rt_check(lock_now(&f, txn, KV_SHARE) == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    rt_check(!open_in(&f, txn, KV_ROW_EXCLUSIVE));
-    write_all(&f, txn, 1);
-    kv_rows_table_init(&fresh, 20002, 2, 3);
-    rt_ok(kv_stmt_begin(task, txn, NULL, 0, NULL, &read, &err), &err);
-    rt_ok(kv_storage_create(task, txn, &fresh.schema, false, &f.arena, &err), &err);
-    rt_ok(kv_rows_bulk(task, txn, &fresh, (int64_t[]){1, 2}, 2, results, &err), &err);
-    fresh.schema.version += KV_FORM_VERSIONS;
-    rt_check(kv_storage_alter(task, txn, &fresh.schema, &err) == ERR_FEATURE_NOT_SUPPORTED);
-    kv_abort(task, txn);
-    stop(&f);
-}
-
-static void test_first_version(void **state)
-{
-    rt_test_run(run_first_version, NULL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_node),
         cmocka_unit_test(test_three_nodes),
         cmocka_unit_test(test_spilled),
-        cmocka_unit_test(test_first_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -192,7 +192,7 @@ static void check_load_flag(struct fixture *f)
 
 static void run_checks(struct task *task, void *arg)
 {
-    struct fixture f = {.cluster.level = RPC_LEVEL, .task = task};
+    struct fixture f = {.task = task};
     arena_init(&f.arena, NULL);
     start_cluster(task, &f.cluster, 1, 0);
     f.kv = f.cluster.nodes[0].kv;

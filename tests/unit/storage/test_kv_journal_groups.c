@@ -1,4 +1,4 @@
-/* Tests the list of enlisted groups (J13) on an outdated node, its repair, and ledgers (J15). */
+/* Tests the repair of the list of enlisted groups (J13), and ledgers (J15). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,37 +11,6 @@
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
 #include "tests/unit/storage/kv_cluster.h"
-
-static void run_outdated_node(struct task *task, void *arg)
-{
-    static struct cluster cluster = {.level = JOURNAL_GROUPS_LEVEL - 1};
-    start_cluster(task, &cluster, 1, 1);
-    struct kv *kv = cluster.nodes[0].kv;
-    uint32_t last = store_group_count(kv->store);
-
-    /* As the leader, it does not fix the base, because it may not know all earlier groups. */
-    struct kv_journal_response response = {0};
-    struct buf request = {0};
-    buf_put_u8(&request, JOURNAL_ENLIST);
-    buf_put_le64(&request, last);
-    rt_ok(kv_journal_ask(task, kv, PLACE_SYSTEM_GROUP, &request, 0, &response, &err), &err);
-    rt_check(!buf_reader_left(&response.rest));
-    buf_done(&response.result.body);
-
-    /* As a gateway, it waits before it files in a group that may have been added later. */
-    rt_ok(kv_journal_enlist(task, kv, last, &err), &err);
-    task_deadline_set(task, env_mono_ns(task->env) + MS, ERR_QUERY_CANCELED, "timeout");
-    rt_check(kv_journal_enlist(task, kv, last + 1, &err) == ERR_QUERY_CANCELED);
-
-    task_mask(task);
-    stop_cluster(task, &cluster);
-    task_unmask(task);
-}
-
-static void test_outdated_node_waits(void **state)
-{
-    rt_test_run(run_outdated_node, NULL);
-}
 
 static void send_command(struct task *task, struct kv *kv, uint32_t group, struct buf *take_command)
 {
@@ -65,7 +34,6 @@ static void log_change_set(struct task *task, struct kv *kv, uint32_t group, uin
 
     struct txn_command head = {.kind = kind,
                                .flags = TXN_CHANGE_SET,
-                               .generation = 1,
                                .txn = txn->id,
                                .epoch = 1,
                                .anchor_group = store_group_count(kv->store) + 1,
@@ -85,7 +53,7 @@ static void log_change_set(struct task *task, struct kv *kv, uint32_t group, uin
 
 static void run_repair(struct task *task, void *kind)
 {
-    static struct cluster cluster = {.level = JOURNAL_GROUPS_LEVEL};
+    static struct cluster cluster;
     start_cluster(task, &cluster, 1, 0);
     struct kv *kv = cluster.nodes[0].kv;
     uint32_t last = store_group_count(kv->store);
@@ -140,7 +108,7 @@ static int64_t measure_lead(struct task *task, struct kv *kv, uint32_t scope)
 
 static void run_ledger(struct task *task, void *arg)
 {
-    static struct cluster cluster = {.level = JOURNAL_DATABASE_LEVEL};
+    static struct cluster cluster;
     start_cluster(task, &cluster, 1, 0);
     struct kv *kv = cluster.nodes[0].kv;
 
@@ -192,8 +160,7 @@ static void test_ledger_is_retired_and_repaired(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_outdated_node_waits),
-                                       cmocka_unit_test(test_repair_finds_filed_change_set),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_repair_finds_filed_change_set),
                                        cmocka_unit_test(test_repair_finds_prepared_change_set),
                                        cmocka_unit_test(test_ledger_is_retired_and_repaired)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -115,7 +115,7 @@ static void put_rows(struct fixture *f, const int64_t *keys, uint32_t count)
 
 static void set_up(struct task *task, struct fixture *f, int node_count, const char *optimizations)
 {
-    *f = (struct fixture){.task = task, .cluster.level = RPC_LEVEL};
+    *f = (struct fixture){.task = task};
     rt_ok(optimization_configure(optimizations, &err), &err);
     arena_init(&f->arena, NULL);
     start_cluster(task, &f->cluster, node_count, 0);

@@ -493,7 +493,7 @@ struct suite {
 static void run_suite(struct task *task, void *arg)
 {
     const struct suite *suite = arg;
-    struct fixture f = {.c.level = RPC_LEVEL, .task = task, .next_id = 20001};
+    struct fixture f = {.task = task, .next_id = 20001};
     arena_init(&f.arena, NULL);
     start_cluster(task, &f.c, NODES_MAX, suite->spill_bytes);
 

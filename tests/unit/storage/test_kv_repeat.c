@@ -176,7 +176,7 @@ static uint8_t serve_late(struct task *task, struct fixture *f, struct kv_txn *t
     struct txn_result result = {0};
     struct buf body = {0};
     buf_put_le32(&body, 0);
-    buf_put_le32(&body, txn_state_generation(f->g->group));
+    buf_put_le32(&body, TXN_RESERVED);
     buf_put_le32(&body, 1);
     buf_put_le16(&body, 0);
     kv_txn_call_init(txn, txn->parts, op, txn->parts->group, &call);

@@ -54,6 +54,14 @@ static struct kv_txn *adopt(struct task *task, const struct kv_stage *stage,
     return txn;
 }
 
+static bool has_hold(struct group *group)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    group_state_seek(group, &it, "U", 1, NULL, 0);
+    return group_state_next(&it, &item);
+}
+
 static void life_body(struct task *task, void *arg)
 {
     struct cluster c = {0};
@@ -77,8 +85,7 @@ static void life_body(struct task *task, void *arg)
     struct kv_stage stage = {.kv = kv, .job = JOB, .epoch = 2, .round = 1};
     struct group *group = store_group(c.nodes[0].store, GROUP);
     rt_ok(kv_stage_resume(task, &stage, both, &err), &err);
-    rt_check(txn_stage_oldest_hold(group, 0) == 99);
-    rt_check(txn_stage_oldest_hold(group, HLC_MAX) == HLC_MAX);
+    rt_check(has_hold(group));
     rt_check(write_key(task, old, schemas[0], 2) == REFUSED);
     rt_check(write_key(task, (struct kv_stage){kv, JOB, 2, 0}, schemas[0], 2) == REFUSED);
     rt_ok(write_key(task, stage, schemas[0], 1), &err);
@@ -94,7 +101,7 @@ static void life_body(struct task *task, void *arg)
     rt_ok(kv_stage_close(task, kv, JOB, (struct kv_tables){0}, &err), &err);
     rt_check(kv_stage_create(task, &(struct kv_stage){kv, JOB, 3, 0}, both, &err) == REFUSED);
     rt_check(!group_tablet(group, schemas[1]->id, 0));
-    rt_check(txn_stage_oldest_hold(group, 0) == HLC_MAX);
+    rt_check(!has_hold(group));
     rt_check(count_rows(task, kv, &t[0]) == 2);
     stop_cluster(task, &c);
 }

@@ -14,8 +14,8 @@
 #include "base/encoding/row.h"
 #include "base/prng.h"
 #include "storage/lsm/lsm.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_inherit.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "tests/support/rt_test.h"
 
 enum { KEYS = 4000, COLS = 7, VERSIONS_MAX = 64, LOG_MAX = 60000 };
@@ -597,9 +597,6 @@ static void open_node(struct task *task, const char *dir, struct env_of *e, stru
                                      .open_files_max = 3};
     if (m->prng.s[0] % 2)
         config.block_bytes_last = 4 << 10;
-    static const _Atomic uint32_t levels[] = {0, LSM_LEVEL_COMPRESSED, LSM_LEVEL_PAGED,
-                                              LSM_LEVEL_PAGED};
-    config.level = &levels[m->prng.s[1] % 4]; /* files of all kinds meet in one tablet */
     if (m->calm) {
         config.block_bytes_upper = 32 << 10;
         config.block_bytes_last = 256 << 10;

@@ -10,14 +10,14 @@
 #include "base/encoding/history.h"
 #include "base/encoding/row.h"
 #include "base/hash.h"
-#include "storage/lsm/lsm_adopt.h"
-#include "storage/lsm/lsm_history.h"
-#include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_share.h"
 #include "storage/lsm/lsm_span_rows.h"
 #include "storage/lsm/lsm_trim.h"
+#include "storage/lsm/transfer/lsm_adopt.h"
+#include "storage/lsm/transfer/lsm_history.h"
+#include "storage/lsm/transfer/lsm_ingest.h"
 #include "tests/support/rt_test.h"
 
 enum { STORAGE = 20000, ROWS = 60000, SPLIT = 20011, KEY_BYTES = 5, LATEST = 1000 };
@@ -75,9 +75,8 @@ static bool find_kept(const struct lsm_set *set, struct tablet_id id, uint64_t i
 
 static void open_trees(struct fixture *f, bool is_new)
 {
-    static _Atomic uint32_t level = KV_RANGE_LEVEL;
     struct lsm_node_config config = {
-        .file_bytes_max = 16 << 10, .block_bytes_last = 4 << 10, .core_count = 1, .level = &level};
+        .file_bytes_max = 16 << 10, .block_bytes_last = 4 << 10, .core_count = 1};
     rt_ok(lsm_node_open(f->task, "store", &config, &f->node, &f->err), &f->err);
 
     for (uint16_t group = 1; group <= 2; group++) {

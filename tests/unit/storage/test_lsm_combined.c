@@ -256,11 +256,8 @@ static void check_scan_below_horizon(struct tablet *t)
 
 static void run_model(struct task *task, void *arg)
 {
-    static const _Atomic uint32_t level = LSM_LEVEL_PAGED;
-    struct lsm_node_config config = {.level = &level,
-                                     .file_bytes_max = 16 << 10,
-                                     .block_bytes_upper = 2 << 10,
-                                     .block_bytes_last = 8 << 10};
+    struct lsm_node_config config = {
+        .file_bytes_max = 16 << 10, .block_bytes_upper = 2 << 10, .block_bytes_last = 8 << 10};
     struct tablet *t = mem_zalloc(1, sizeof *t);
     struct err err;
     enum fs_result result;

@@ -397,11 +397,8 @@ struct tablet_test {
 static void with_tablet(struct task *task, void *test)
 {
     static struct tablet t;
-    _Atomic uint32_t level = LSM_LEVEL_PAGED;
-    struct lsm_node_config config = {.memtable_bytes_max = BUDGET_BYTES,
-                                     .file_bytes_max = FILE_BYTES,
-                                     .block_bytes_last = 8192,
-                                     .level = &level};
+    struct lsm_node_config config = {
+        .memtable_bytes_max = BUDGET_BYTES, .file_bytes_max = FILE_BYTES, .block_bytes_last = 8192};
     enum fs_result result;
     struct err err;
     t = (struct tablet){.task = task};

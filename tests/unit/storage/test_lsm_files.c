@@ -10,12 +10,12 @@
 
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
-#include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_scan_int.h"
 #include "storage/lsm/lsm_scan_pause.h"
-#include "storage/lsm/lsm_weigh.h"
 #include "storage/lsm/manifest_int.h"
+#include "storage/lsm/transfer/lsm_ingest.h"
+#include "storage/lsm/transfer/lsm_weigh.h"
 #include "tests/support/rt_test.h"
 
 static struct kv_column columns[2] = {{.id = 1, .kind = PHYS_INT64, .dec_scale = -1},
@@ -120,7 +120,7 @@ static void open_in(struct task *task, const char *dir, struct lsm_node **node)
 {
     struct err err;
     enum fs_result result;
-    struct lsm_node_config config = {.file_bytes_max = 64 << 10,
+    struct lsm_node_config config = {.file_bytes_max = 16 << 10,
                                      .memtable_bytes_one = 256 << 10,
                                      .memtable_bytes_max = 1 << 20,
                                      .block_bytes_last = 8 << 10};

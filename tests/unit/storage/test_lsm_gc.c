@@ -13,9 +13,9 @@
 #include "base/encoding/key.h"
 #include "base/encoding/row.h"
 #include "base/mem.h"
-#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_scan_pause.h"
+#include "storage/lsm/transfer/lsm_history.h"
 #include "tests/support/kv_rows.h"
 #include "tests/support/rt_test.h"
 
@@ -268,7 +268,6 @@ struct scenario {
 
 static void run_scenario(struct task *task, void *arg)
 {
-    static const _Atomic uint32_t level = VERSION_GAPS_LEVEL;
     struct fixture *f = mem_zalloc(1, sizeof *f);
     f->task = task;
     prng_init(&f->prng, getenv("SEED") ? strtoull(getenv("SEED"), NULL, 10) : 1);
@@ -283,8 +282,7 @@ static void run_scenario(struct task *task, void *arg)
     struct err err;
     enum fs_result result;
     rt_ok(fs_mkdir(task, "store", &result, &err), &err);
-    rt_ok(lsm_node_open(task, "store", &(struct lsm_node_config){.level = &level}, &node, &err),
-          &err);
+    rt_ok(lsm_node_open(task, "store", &(struct lsm_node_config){0}, &node, &err), &err);
     f->lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &f->table.schema);
     lsm_set_init(&f->set, find_horizon);
     f->set.find_gaps = find_gaps;

@@ -261,7 +261,6 @@ struct scenario {
 
 static void run_scenario(struct task *task, void *arg)
 {
-    static const _Atomic uint32_t level = LSM_LEVEL_PAGED;
     const struct scenario *scenario = arg;
     struct replicas *r = mem_zalloc(1, sizeof *r);
     struct err err;
@@ -269,8 +268,7 @@ static void run_scenario(struct task *task, void *arg)
     r->task = task;
     prng_init(&r->prng, getenv("SEED") ? strtoull(getenv("SEED"), NULL, 10) : 1);
     rt_ok(fs_mkdir(task, "store", &result, &err), &err);
-    rt_ok(lsm_node_open(task, "store", &(struct lsm_node_config){.level = &level}, &r->node, &err),
-          &err);
+    rt_ok(lsm_node_open(task, "store", &(struct lsm_node_config){0}, &r->node, &err), &err);
     for (uint16_t i = 0; i < 2; i++)
         r->lsm[i] = lsm_create(r->node, task_core(task), (struct tablet_id){1, i}, 1, &schema);
     scenario->run(r);

@@ -34,7 +34,6 @@ struct tablet {
     struct lsm_node *node;
     struct lsm *lsm;
     hlc_time now;
-    _Atomic uint32_t level;
     bool is_backward;
     struct lsm_snapshot *overlay; /* If it is set, writes and scans use it. */
 };
@@ -234,15 +233,6 @@ static void narrow_column_reads_no_text(struct tablet *t)
     rt_check(scan(t, 2, NULL, 0).stats.bytes_from_disk < file_bytes + file_bytes / 20);
 }
 
-/* The blocks of the older format are as large as a shard of this cache. */
-static void lookups_keep_the_cache_bounded(struct tablet *t)
-{
-    t->level = LSM_LEVEL_COMPRESSED;
-    load(t, 2 * (int64_t)ROWS, WIDE_BYTES);
-    for (int round = 0; round < 3; round++)
-        rt_check(look_up(t, 0, ROWS / 25, 100).cache_bytes_max < 3 * (uint64_t)CACHE_BYTES);
-}
-
 static void long_values_end_a_batch(struct tablet *t)
 {
     load(t, 300, 100000);
@@ -425,8 +415,8 @@ struct tablet_test {
 
 static void with_tablet(struct task *task, void *test)
 {
-    struct tablet t = {.task = task, .level = LSM_LEVEL_PAGED};
-    struct lsm_node_config config = {.block_cache_bytes = CACHE_BYTES, .level = &t.level};
+    struct tablet t = {.task = task};
+    struct lsm_node_config config = {.block_cache_bytes = CACHE_BYTES};
     enum fs_result result;
     struct err err;
     rt_ok(fs_mkdir(task, "store", &result, &err), &err);
@@ -455,7 +445,6 @@ int main(void)
         TABLET_TEST(adjacent_rows_share_a_read),
         TABLET_TEST(filter_outlasts_cold_rows),
         TABLET_TEST(narrow_column_reads_no_text),
-        TABLET_TEST(lookups_keep_the_cache_bounded),
         TABLET_TEST(long_values_end_a_batch),
         TABLET_TEST(changed_rows_stay_columnar),
         TABLET_TEST(backward_scan_stays_columnar),

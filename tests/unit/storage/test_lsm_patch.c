@@ -254,8 +254,7 @@ struct tablet_test {
 
 static void with_tablet(struct task *task, void *test)
 {
-    _Atomic uint32_t level = LSM_LEVEL_PAGED;
-    struct lsm_node_config config = {.block_cache_bytes = 16 << 20, .level = &level};
+    struct lsm_node_config config = {.block_cache_bytes = 16 << 20};
     struct tablet *t = mem_zalloc(1, sizeof *t);
     struct lsm_node *node;
     enum fs_result result;

@@ -40,7 +40,7 @@ static void add_nodes(uint32_t total)
             if (a != b && a % n_zones == b % n_zones)
                 node_set_add(&view.zones.others[a], b);
     }
-    view.groups_goal = balance_groups_goal(&view, total, MANY_GROUPS_LEVEL);
+    view.groups_goal = balance_groups_goal(&view, total);
 }
 
 static void form(uint64_t seed, uint32_t zones)
@@ -284,9 +284,9 @@ static void test_batch_is_one_record(void **state)
     static struct balance_batch batch;
     struct balance_step first;
     struct admin_result result;
-    id = (struct store_identity){.n_nodes = 3, .n_data_groups = 3, .level = STORE_ZONE_LEVEL};
+    id = (struct store_identity){.n_nodes = 3, .n_data_groups = 3, .level = RPC_LEVEL};
     form(1, 0);
-    view.groups_goal = balance_groups_goal(&view, 10, id.level);
+    view.groups_goal = balance_groups_goal(&view, 10);
     balance_next(&view, &first);
     balance_plan_batch(&view, &first, COPIES_PER_NODE, true, &batch);
     balance_batch_apply(&batch, &view, &id, &result);
@@ -294,15 +294,10 @@ static void test_batch_is_one_record(void **state)
     assert_string_equal(result.text, "add groups 5 to 13: 3 nodes share 3 data groups");
 }
 
-static void test_limit_follows_cluster_version(void **state)
+static void test_groups_are_limited(void **state)
 {
     form(1, 0);
-    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL - 1), 768);
-    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL), 3072);
-
-    view.other_groups = 384;
-    view.n_groups += view.other_groups;
-    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL - 1), 1024 - 384);
+    assert_int_equal(balance_groups_goal(&view, 5000), 3072);
 }
 
 static void test_record_of_thousands_of_groups(void **state)
@@ -312,13 +307,13 @@ static void test_record_of_thousands_of_groups(void **state)
     struct balance_step first;
     struct admin_result result;
     id = (struct store_identity){
-        .node_id = 1, .n_nodes = 30, .n_data_groups = 3, .level = MANY_GROUPS_LEVEL};
+        .node_id = 1, .n_nodes = 30, .n_data_groups = 3, .level = RPC_LEVEL};
     for (uint32_t i = 0; i < id.n_nodes; i++)
         id.nodes[i].id = i + 1;
 
     form(1, 3);
     add_nodes(id.n_nodes);
-    view.groups_goal = balance_groups_goal(&view, 2500, id.level);
+    view.groups_goal = balance_groups_goal(&view, 2500);
     balance_next(&view, &first);
     balance_plan_batch(&view, &first, COPIES_PER_NODE, true, &batch);
     balance_batch_apply(&batch, &view, &id, &result);
@@ -449,7 +444,7 @@ int main(void)
         cmocka_unit_test(test_tablets_option_adds_groups_only_for_many_cores),
         cmocka_unit_test(test_hundred_nodes),
         cmocka_unit_test(test_batch_is_one_record),
-        cmocka_unit_test(test_limit_follows_cluster_version),
+        cmocka_unit_test(test_groups_are_limited),
         cmocka_unit_test(test_record_of_thousands_of_groups),
         cmocka_unit_test(test_hot_groups_are_separated),
         cmocka_unit_test(test_busy_groups_leave_no_node_without_a_leader),

@@ -85,7 +85,7 @@ static void form(const char *layout)
     id.node_id = 1;
     id.n_nodes = (uint32_t)strlen(layout) / 2;
     id.n_data_groups = PLACE_DATA_GROUPS_DEFAULT;
-    id.level = REGION_LEVEL;
+    id.level = RPC_LEVEL;
     dead = NODE_SET_EMPTY;
     preferred.count = 0;
     for (uint32_t i = 0; i < id.n_nodes; i++)
@@ -372,8 +372,6 @@ static void test_refusals(void **state)
     for (uint32_t i = 1; i < TABLESPACES_MAX; i++)
         assert_int_equal(set_policy(FIRST_OID + i, NULL, NULL, NULL, NULL), 0);
     expect_error(set_policy(2, NULL, NULL, NULL, NULL), ERR_PROGRAM_LIMIT_EXCEEDED, "at most 63");
-    id.level = REGION_LEVEL - 1;
-    expect_error(set_policy(FIRST_OID, "a", NULL, NULL, NULL), REFUSED, "finalized");
 }
 
 static void test_group_stays_in_its_region(void **state)

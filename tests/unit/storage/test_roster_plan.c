@@ -31,14 +31,15 @@ static void see(struct node_set alive, struct node_set dead)
 
 static void found(uint32_t n_nodes)
 {
-    id = (struct store_identity){.n_nodes = n_nodes, .n_data_groups = GROUPS - 1};
+    id = (struct store_identity){
+        .n_nodes = n_nodes, .n_data_groups = GROUPS - 1, .level = CLUSTER_VERSION_OLDEST};
     for (uint32_t i = 0; i < n_nodes; i++) {
         id.nodes[i].id = i + 1;
         snprintf(id.nodes[i].rpc, STORE_ADDRESS_MAX, "h%u:1", i + 1);
     }
     see(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
     membership_next_step(&id, &sight, &outcome);
-    assert_false(outcome.changed); /* The membership is unchanged, so the stores keep format 1. */
+    assert_int_equal(outcome.changed, n_nodes >= PLACE_REPLICAS_MAX); /* The system group grows. */
 }
 
 /* Applies an administrative command and returns its error code. For ADMIN_JOIN, `node` is the
@@ -67,7 +68,7 @@ static bool step(void)
         node_set_union(node_set_union(node_set_toggle(id.roster.aside, before.roster.aside),
                                       node_set_toggle(counted, was)),
                        went);
-    bool may_share = id.level >= STORE_REUSE_LEVEL && node_set_equal(counted, was);
+    bool may_share = node_set_equal(counted, was);
     assert_true(node_set_count(moved) <= sight.has_propagated ||
                 (may_share && sight.has_propagated));
     assert_true(
@@ -75,9 +76,12 @@ static bool step(void)
     assert_true(node_set_is_subset(was, counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
         struct node_set holders = id.roster.holders[i], held = before.roster.holders[i];
-        bool may_have_five = i == 0 && id.level >= STORE_ZONE_LEVEL;
-        assert_in_range(node_set_count(holders), node_set_count(held),
-                        may_have_five ? PLACE_REPLICAS_MAX : PLACE_REPLICAS);
+        /* A group can have five replicas, and return to three. */
+        uint32_t held_count = node_set_count(held);
+        uint32_t wanted = membership_wanted_replicas(&id, PLACE_SYSTEM_GROUP + i);
+        assert_in_range(node_set_count(holders),
+                        held_count < PLACE_REPLICAS ? held_count : PLACE_REPLICAS,
+                        wanted > held_count ? wanted : held_count);
         assert_false(node_set_overlaps(
             node_set_minus(holders, held),
             node_set_union(node_set_union(node_set_minus(holders, sight.alive), sight.full),
@@ -119,7 +123,8 @@ static void test_drawn_clusters(void **state)
         run_until_stable(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
         assert_true(node_set_is_empty(node_set_union(id.roster.leaving, id.roster.aside)));
         for (uint32_t i = 0; i < GROUPS; i++)
-            assert_int_equal(node_set_count(id.roster.holders[i]), PLACE_REPLICAS);
+            assert_int_equal(node_set_count(id.roster.holders[i]),
+                             membership_wanted_replicas(&id, PLACE_SYSTEM_GROUP + i));
     }
 }
 
@@ -183,13 +188,8 @@ static void test_disks_lost_in_turn(void **state)
     }
 }
 
-static void test_numbers_run_out(void **state)
+static void test_repeated_joins_are_refused(void **state)
 {
-    found(NODE_MASK_MAX - 1);
-    assert_int_equal(order(ADMIN_JOIN, 100, 1), 0);
-    assert_int_equal(order(ADMIN_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
-    run_until_stable(node_set_upto(NODE_SET_MAX), NODE_SET_EMPTY);
-    assert_int_equal(node_set_count(store_identity_serving(&id)), NODE_MASK_MAX);
     found(3);
     sight.joined_lately = true;
     for (uint64_t nonce = 1; nonce <= 5; nonce++)
@@ -220,9 +220,6 @@ static void test_numbers_are_reused(void **state)
     struct node_set all = node_set_upto(NODE_SET_MAX);
     found(NODE_MASK_MAX);
     id.node_id = 1;
-    id.level = STORE_REUSE_LEVEL - 1;
-    assert_int_equal(order(ADMIN_JOIN, 1000, 1), ERR_PROGRAM_LIMIT_EXCEEDED);
-    id.level = STORE_REUSE_LEVEL;
     for (uint32_t number = NODE_MASK_MAX + 1; number <= STORE_NODES_MAX; number++) {
         assert_int_equal(order(ADMIN_JOIN, number, number), 0);
         assert_int_equal(outcome.node, number);
@@ -252,7 +249,6 @@ static void test_spares_share_records(void **state)
 {
     struct node_set all = node_set_upto(NODE_SET_MAX);
     found(5);
-    id.level = STORE_REUSE_LEVEL;
     run_until_stable(all, NODE_SET_EMPTY);
     for (uint64_t round = 1; round <= 2; round++) { /* The second round replaces the nodes. */
         for (uint32_t machine = 100; machine < 120; machine++)
@@ -268,16 +264,16 @@ static void test_spares_share_records(void **state)
 static void test_finalize(void **state)
 {
     found(3);
-    sight.levels[1] = sight.levels[2] = 6;
-    sight.levels[3] = 5;
+    sight.levels[1] = sight.levels[2] = RPC_LEVEL;
+    sight.levels[3] = CLUSTER_VERSION_OLDEST;
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    sight.levels[3] = 6;
+    sight.levels[3] = RPC_LEVEL;
     sight.alive = sight.in_place = sight.current = node_set_from_mask(0x3);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(order(ADMIN_REPLACE, 3, 0), 0);
-    assert_int_equal(id.level, 0);
+    assert_int_equal(id.level, CLUSTER_VERSION_OLDEST);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
-    assert_true(id.level == 6 && outcome.changed && !outcome.done);
+    assert_true(id.level == RPC_LEVEL && outcome.changed && !outcome.done);
     sight.current = node_set_from_mask(0x1);
     assert_int_equal(order(ADMIN_FINALIZE, 0, 0), 0);
     assert_true(!outcome.changed && !outcome.done);
@@ -293,7 +289,7 @@ int main(void)
         cmocka_unit_test(test_dead_node_returns),
         cmocka_unit_test(test_disk_was_only_not_mounted),
         cmocka_unit_test(test_disks_lost_in_turn),
-        cmocka_unit_test(test_numbers_run_out),
+        cmocka_unit_test(test_repeated_joins_are_refused),
         cmocka_unit_test(test_numbers_are_reused),
         cmocka_unit_test(test_spares_share_records),
         cmocka_unit_test(test_finalize),

@@ -52,8 +52,7 @@ static void make_row(struct paged *p, int64_t id)
 
 static void build(struct paged *p)
 {
-    struct sst_builder_config config = {&schema, UID, .block_bytes = 1024, .codec = SST_CODEC_LZ4,
-                                        .with_pages = true};
+    struct sst_builder_config config = {&schema, UID, .block_bytes = 1024, .codec = SST_CODEC_LZ4};
     struct sst_builder *builder;
     uint64_t hash;
     rt_ok(sst_builder_open(p->task, PATH, &config, &builder, &p->err), &p->err);
@@ -201,7 +200,7 @@ static const uint8_t *build_with_text_keys(struct paged *p, size_t value_bytes,
     struct kv_column texts[] = {{.id = 1, .kind = PHYS_BYTES, .dec_scale = -1}, columns[1]};
     struct kv_schema keyed = {.n_columns = 2, .n_key = 1, .columns = texts, .key = key_parts};
     struct sst_builder_config config = {&keyed, UID, .block_bytes = 1 << 20,
-                                        .codec = SST_CODEC_ZSTD, .with_pages = true};
+                                        .codec = SST_CODEC_ZSTD};
     struct sst_builder *builder;
     rt_ok(sst_builder_open(p->task, "f.sst", &config, &builder, &p->err), &p->err);
 

@@ -15,6 +15,7 @@ static struct store_identity *make_identity(void)
     for (int i = 0; i < 16; i++)
         id->cluster_id[i] = (uint8_t)(i * 17);
     id->node_id = 2;
+    id->level = RPC_LEVEL;
     id->boot_epoch = 7;
     id->n_data_groups = 3;
     id->n_nodes = 3;

@@ -150,8 +150,6 @@ static uint8_t run(struct group *g, struct txn_command head, const uint32_t *gro
     struct group_apply apply = {g};
     bool rows = head.kind == TXN_COMMIT || head.kind == TXN_PREPARE;
     head.n_items = rows;
-    if (!head.generation)
-        head.generation = 1;
     txn_command_begin(&entry, &head, groups);
     if (rows)
         txn_item_put(&entry, &(struct txn_item){.storage = 9,
@@ -311,21 +309,6 @@ static void test_slot_moves_on(void **state)
     assert_int_equal(simple(g, TXN_ASK, &t1, 1, 0, NULL), TXN_GONE);
     assert_int_equal(g->puts, 1);
     assert_int_equal(commit(g, &t1, 3, 80), TXN_COMMITTED);
-    free_group(g);
-}
-
-static void test_stale_generation(void **state)
-{
-    struct group *g = make_group();
-    struct txn_answer answer;
-    struct txn_command c = {
-        .kind = TXN_COMMIT, .txn = t1, .session = slot(1), .ts = 50, .generation = 4};
-    assert_int_equal(run(g, c, NULL, &answer), TXN_STALE);
-    assert_int_equal(answer.generation, 1);
-    c.kind = TXN_PREPARE;
-    assert_int_equal(run(g, c, NULL, NULL), TXN_STALE);
-    assert_int_equal(g->puts, 0);
-    assert_int_equal(g->state.count, 0);
     free_group(g);
 }
 
@@ -523,7 +506,6 @@ static uint8_t run_big(struct group *g, uint8_t kind, uint32_t epoch, uint16_t f
     struct buf entry = {0}, row = {0};
     struct txn_command parsed, head = {.kind = kind,
                                        .flags = flags,
-                                       .generation = 1,
                                        .txn = t1,
                                        .epoch = epoch,
                                        .ts = 50,
@@ -636,7 +618,7 @@ static uint8_t run_item(struct group *g, uint8_t kind, uint8_t op)
     struct txn_command parsed;
     struct txn_answer answer;
     struct txn_command head = {
-        .kind = kind, .generation = 1, .txn = t1, .session = slot(1), .epoch = 3, .n_items = 1};
+        .kind = kind, .txn = t1, .session = slot(1), .epoch = 3, .n_items = 1};
     head.ts = kind == TXN_COMMIT ? 100 : 0;
     head.session = kind == TXN_COMMIT ? head.session : 0;
     txn_command_begin(&entry, &head, NULL);
@@ -727,7 +709,6 @@ int main(void)
         cmocka_unit_test(test_commit_once),
         cmocka_unit_test(test_asked_first_means_aborted),
         cmocka_unit_test(test_slot_moves_on),
-        cmocka_unit_test(test_stale_generation),
         cmocka_unit_test(test_prepare_once_an_epoch),
         cmocka_unit_test(test_staged_again),
         cmocka_unit_test(test_record_changes_once),

@@ -14,7 +14,7 @@
 /* A command as a later version might write it. */
 static void make_entry(struct buf *entry, uint8_t kind, uint16_t flags)
 {
-    struct txn_command head = {.kind = TXN_ALLOC, .generation = 1};
+    struct txn_command head = {.kind = TXN_ALLOC};
     txn_command_begin(entry, &head, NULL);
     entry->data[1] = kind;
     store_le16(entry->data + 2, flags);

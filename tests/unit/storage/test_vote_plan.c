@@ -39,7 +39,7 @@ static void form(const char *layout, struct node_set voters, struct node_set hol
                  struct node_set down)
 {
     id.n_nodes = id.roster.n_founders = (uint32_t)strlen(layout) / 2;
-    id.level = REGION_LEVEL;
+    id.level = RPC_LEVEL;
     for (uint32_t i = 0; i < id.n_nodes; i++, layout += 2)
         id.nodes[i] = (struct store_node){
             .id = i + 1, .region = {layout[0] == '-' ? 0 : layout[0]}, .zone = {layout[1]}};

@@ -50,7 +50,7 @@ static void form(const char *zones)
     id = (struct store_identity){.node_id = 1,
                                  .n_nodes = (uint32_t)strlen(zones),
                                  .n_data_groups = PLACE_DATA_GROUPS_DEFAULT,
-                                 .level = STORE_ZONE_LEVEL};
+                                 .level = RPC_LEVEL};
     view = (struct balance_view){0};
     dead = NODE_SET_EMPTY;
     for (uint32_t i = 0; i < id.n_nodes; i++)
@@ -217,11 +217,6 @@ static void test_refusals(void **state)
     assert_int_equal(command(ADMIN_SET_REPLICATION, 4, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(command(ADMIN_SET_REPLICATION, 5, ""), 0);
     assert_int_equal(command(ADMIN_DECOMMISSION, 5, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    form("abcde");
-    id.level = STORE_ZONE_LEVEL - 1;
-    assert_int_equal(command(ADMIN_SET_ZONE, 1, "b"), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    assert_int_equal(command(ADMIN_SET_REPLICATION, 5, ""), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
-    assert_int_equal(membership_wanted_replicas(&id, PLACE_SYSTEM_GROUP), 3);
 }
 
 static void test_drain_keeps_quorum(void **state)

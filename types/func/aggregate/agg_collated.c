@@ -2,7 +2,7 @@
  *
  * The arguments are the text and the collation's rules, which are the same in all rows. The result
  * is the TYPE_COLLATED value of the winning text. A serialized state is empty if there was no text.
- * Otherwise it has this format, which cluster version 14 introduced:
+ * Otherwise it has this format:
  *
  *     0   le16   the length n of the rules
  *     2   n      the rules

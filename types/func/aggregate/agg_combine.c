@@ -1,6 +1,8 @@
 /* In-process merging of aggregate states. */
 #include "types/func/aggregate/agg_combine.h"
 
+#include <stdckdint.h>
+
 #include "base/runtime/compute.h"
 #include "types/func/aggregate/agg_int.h"
 
@@ -50,7 +52,7 @@ static bool combine_sums(struct agg_nsum *to, const struct agg_nsum *from)
         return true;
     }
     if (to->scale != from->scale || to->scale_max != from->scale_max ||
-        __builtin_add_overflow(to->sum, from->sum, &sum))
+        ckd_add(&sum, to->sum, from->sum))
         return false;
     to->sum = sum;
     to->n += from->n;

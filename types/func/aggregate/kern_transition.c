@@ -1,6 +1,7 @@
 /* The transition functions of PostgreSQL's built-in aggregates, provided as SQL functions for use
  * in user-defined aggregates. The built-in aggregates of agg.def do not call them. */
 #include <math.h>
+#include <stdckdint.h>
 
 #include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
@@ -74,8 +75,7 @@ ROW_KERNEL(integer_avg_accum)
     struct datum s[2] = {0};
     if (read_state(r, 0, 2, s, err))
         return err->code;
-    if (__builtin_add_overflow(s[0].u.i64, 1, &s[0].u.i64) ||
-        __builtin_add_overflow(s[1].u.i64, integer_at(r, 1), &s[1].u.i64))
+    if (ckd_add(&s[0].u.i64, s[0].u.i64, 1) || ckd_add(&s[1].u.i64, s[1].u.i64, integer_at(r, 1)))
         return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "bigint out of range");
     return give_state(r, TYPE_INT8, s, 2);
 }

@@ -226,11 +226,11 @@ static void split_days(struct interval *iv)
 }
 
 /* Sets a row to a - b, of which at least one is infinite. Fails with the message `refusal` if the
- * session has no infinite intervals, or if an older node would take the result for a finite one. */
+ * session has no infinite intervals. */
 static int out_infinite_difference(struct func_call *call, uint32_t row, int64_t a, int64_t b,
                                    const char *refusal, struct err *err)
 {
-    if (!input_rules_accept_new_forms(call->env) || call->env->has_older_nodes)
+    if (!input_rules_accept_new_forms(call->env))
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "%s", refusal);
     struct interval difference = interval_infinity(a > b ? 1 : -1);
     out_interval(call, row, &difference);
@@ -458,10 +458,8 @@ static int scale_interval(struct func_call *call, uint32_t interval_arg, bool di
         int rc = divide ? interval_divide(&iv, f, &iv, err) : interval_multiply(&iv, f, &iv, err);
         if (!rc && is_reserved(call, &iv))
             rc = interval_out_of_range(err);
-        if (!rc && iv.is_infinite && isinf(f))
-            rc = input_rules_accept_new_forms(call->env)
-                     ? type_env_check_upgraded(call->env, "an infinite interval", err)
-                     : interval_out_of_range(err);
+        if (!rc && iv.is_infinite && isinf(f) && !input_rules_accept_new_forms(call->env))
+            rc = interval_out_of_range(err);
         if (rc)
             return fail_row(call, i, rc);
         out_interval(call, row, &iv);

@@ -353,7 +353,7 @@ static bool interval_field(enum field f, const struct interval *iv, struct value
         out->v = iv->months % 12;
         return true;
     case F_QUARTER:
-        out->v = iv->months % 12 / 3 + 1;
+        out->v = iv->months >= 0 ? iv->months % 12 / 3 + 1 : iv->months % 12 / 3 - 1;
         return true;
     case F_YEAR:
         out->v = years;

@@ -1,4 +1,6 @@
 /* json_path_convert.c: the jsonpath methods that convert to a number, a boolean or a string. */
+#include <stdckdint.h>
+
 #include "base/runtime/compute.h"
 #include "types/func/json/json_path.h"
 #include "types/type/numeric/numeric.h"
@@ -27,7 +29,7 @@ static bool round_to_integer(struct path_search *s, struct jsonb number, int64_t
 bool path_read_argument(struct path_search *s, const struct path_node *argument, int32_t *out)
 {
     int64_t value;
-    return round_to_integer(s, argument->value, &value) && !__builtin_add_overflow(value, 0, out);
+    return round_to_integer(s, argument->value, &value) && !ckd_add(out, value, 0);
 }
 
 static int refuse_value(const struct conversion *c, const char *type)

@@ -839,6 +839,10 @@ static int shift_point(struct numeric *n, int32_t places, struct arena *arena, s
 {
     struct numeric ten = numeric_of_i128(10, 0, arena), by = numeric_of_i128(-places, 0, arena);
     int rc = numeric_power(&ten, &by, arena, &by, err);
+    /* The factor is exact, and keeps the scale that PostgreSQL 15 gives it if that is enough. */
+    if (!rc)
+        numeric_round(&by, places > NUMERIC_MIN_SIG_DIGITS ? places : NUMERIC_MIN_SIG_DIGITS, arena,
+                      &by);
     return rc ? rc : numeric_mul(n, &by, arena, n, err);
 }
 

@@ -2,6 +2,7 @@
 #include "types/func/math/small_numeric.h"
 
 #include <math.h>
+#include <stdckdint.h>
 
 #include "base/config/optimization.h"
 #include "types/func/kern.h"
@@ -52,7 +53,7 @@ INLINED bool load(const struct func_call *call, uint32_t arg, uint32_t row, stru
 INLINED bool multiply(struct small *x, uint128 factor)
 {
     uint128 product;
-    bool overflows = __builtin_mul_overflow(x->magnitude, factor, &product);
+    bool overflows = ckd_mul(&product, x->magnitude, factor);
     x->magnitude = product;
     return !overflows && !(product >> MAGNITUDE_BITS);
 }

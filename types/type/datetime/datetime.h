@@ -11,7 +11,7 @@
  * with PostgreSQL's wording, never a wrapped value.
  * 2. An interval keeps months, days and microseconds apart; comparing takes 30 days a month and 24
  * hours a day.
- * 3. Every 16-byte interval is finite, as in PostgreSQL 15. An infinite one (cluster version 13)
+ * 3. Every 16-byte interval is finite, as in PostgreSQL 15. An infinite one
  * has the extreme value in all three fields, and a 17th byte with the value 1.
  */
 #ifndef CAIRN_TYPES_TYPE_DATETIME_DATETIME_H

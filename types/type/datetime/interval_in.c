@@ -542,7 +542,7 @@ int interval_in(const struct type_env *env, const char *text, size_t len, int32_
     *out = (struct interval){.us = s.us, .days = s.days, .months = (int32_t)months};
     if (s.infinite_sign) {
         *out = interval_infinity(s.infinite_sign);
-        return type_env_check_upgraded(env, "an infinite interval", err);
+        return 0;
     }
     return interval_apply_typmod(out, typmod, err);
 }

@@ -15,7 +15,6 @@ struct printer {
     struct arena *arena;
     struct err *err;
     int rc;
-    bool has_conversion; /* The path has a method that needs cluster version 13. */
 };
 
 /* Prints a path. If `enclosed` is set and the node is an operator, it is put in parentheses. */
@@ -85,7 +84,6 @@ static void put_details(struct printer *p, const struct path_node *node)
 static void put_node(struct printer *p, const struct path_node *node)
 {
     const struct path_kind_info *kind = &path_kinds[node->kind];
-    p->has_conversion |= node->kind >= PATH_TO_BIGINT;
     if (node->kind == PATH_LIKE_REGEX) {
         put_like_regex(p, node);
     } else if (kind->class < PATH_IS_SIGN) {
@@ -140,8 +138,6 @@ static int jsonpath_in(const struct type_module_input *in, struct datum *out, st
     p.rc = jsonpath_parse(in->text, in->len, &scratch, &path, err);
     buf_put_text(&p.text, path.strict ? "strict " : "");
     put_path(&p, path.root, true);
-    if (!p.rc && p.has_conversion)
-        p.rc = type_env_check_upgraded(in->env, "the conversion methods of jsonpath", err);
     arena_done(&scratch);
     return form_finish(p.rc, &p.text, in->arena, out, err);
 }

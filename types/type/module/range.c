@@ -1,6 +1,8 @@
 /* Reading, comparing and building range and multirange values. */
 #include "types/type/module/range.h"
 
+#include <stdckdint.h>
+
 #include "base/runtime/compute.h"
 #include "types/type/collator.h"
 #include "types/type/collator_tag.h"
@@ -267,8 +269,8 @@ static int make_canonical(uint32_t subtype, struct range_bound *b, struct err *e
         (subtype == TYPE_DATE && !date_finite(b->value.u.i32)))
         return 0;
     b->inclusive = b->is_lower;
-    if (subtype == TYPE_INT8 ? __builtin_add_overflow(b->value.u.i64, 1, &b->value.u.i64)
-                             : __builtin_add_overflow(b->value.u.i32, 1, &b->value.u.i32))
+    if (subtype == TYPE_INT8 ? ckd_add(&b->value.u.i64, b->value.u.i64, 1)
+                             : ckd_add(&b->value.u.i32, b->value.u.i32, 1))
         return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "%s out of range",
                        subtype == TYPE_INT8 ? "bigint" : "integer");
     if (subtype == TYPE_DATE && !date_in_range(b->value.u.i32))

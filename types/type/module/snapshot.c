@@ -1,6 +1,8 @@
 /* Text and binary input and output for pg_snapshot and txid_snapshot. */
 #include "types/type/module/snapshot.h"
 
+#include <stdckdint.h>
+
 #include "base/runtime/compute.h"
 
 /* Appends the next transaction id of a snapshot. Returns false if it is out of order or out of
@@ -28,8 +30,8 @@ static const char *read_id(const char *p, const char *end, uint64_t *id)
     enum { DIGITS_MAX = 40 };
     const char *first = p = form_skip_spaces(p, end);
     for (*id = 0; p < end && form_is_digit(*p); p++)
-        if (p - first > DIGITS_MAX || __builtin_mul_overflow(*id, 10, id) ||
-            __builtin_add_overflow(*id, (uint64_t)(*p - '0'), id))
+        if (p - first > DIGITS_MAX || ckd_mul(id, *id, 10) ||
+            ckd_add(id, *id, (uint64_t)(*p - '0')))
             return NULL;
     return p > first ? p : NULL;
 }

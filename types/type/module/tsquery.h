@@ -13,11 +13,11 @@
 
 #include "types/type/module/tsvector.h"
 
-enum ts_kind { TS_LEXEME, TS_NOT, TS_AND, TS_OR, TS_PHRASE };
+enum ts_kind : uint8_t { TS_LEXEME, TS_NOT, TS_AND, TS_OR, TS_PHRASE };
 enum { TS_DISTANCE_MAX = 16384, TS_NODES_MAX = 1 << 17 };
 
 struct ts_node {
-    uint8_t kind;    /* An enum ts_kind value. */
+    enum ts_kind kind;
     uint8_t weights; /* A mask in which bit w allows matches with weight w. 0 allows any weight. */
     bool prefix;
     bool in_phrase; /* True if one of the node's ancestors is a phrase operator. */

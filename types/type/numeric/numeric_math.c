@@ -456,7 +456,12 @@ int numeric_power(const struct numeric *a, const struct numeric *b, struct arena
                        "a negative number raised to a non-integer power yields a complex result");
     int64_t n;
     if (integer && numeric_to_i64(b, &n) && n >= INT32_MIN && n <= INT32_MAX) {
-        int32_t scale = clamp_display(max_scale(NUMERIC_MIN_SIG_DIGITS, a->scale));
+        /* A small result keeps its significant digits, as it does from PostgreSQL 16 on. */
+        struct numeric magnitude = *a;
+        magnitude.neg = false;
+        double weight = a->n ? estimate_ln(&magnitude) * 0.434294481903252 * (double)n : 0;
+        int32_t zeros = (int32_t)fmin(fmax(-weight, 0), 2 * NUMERIC_DSCALE_MAX);
+        int32_t scale = clamp_display(max_scale(NUMERIC_MIN_SIG_DIGITS + zeros, a->scale));
         return power_int(a, n, scale, arena, out, err);
     }
     return power_real(a, b, arena, out, err);

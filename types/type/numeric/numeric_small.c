@@ -1,6 +1,8 @@
 /* numeric_small.c: division of small numerics in 128 bits. */
 #include "types/type/numeric/numeric_small.h"
 
+#include <stdckdint.h>
+
 #include "types/type/numeric/powers_of_ten.h"
 
 /* An operand must fit into 64 bits after its scale is padded to a multiple of four. */
@@ -38,7 +40,7 @@ bool numeric_small_divide(int64_t dividend, int32_t dividend_scale, int64_t divi
     uint128 result;
     /* A value of 126 bits has at most 38 digits. */
     if (scale > NUMERIC_DEC128_DIGITS || shift > NUMERIC_DEC128_DIGITS ||
-        __builtin_mul_overflow(power_of_ten(shift), (uint128)x, &result) || result >> 126)
+        ckd_mul(&result, power_of_ten(shift), (uint128)x) || result >> 126)
         return false;
     if (y > 1)
         result = (result + y / 2) / y;

@@ -59,7 +59,6 @@ struct type_env {
     uint8_t abbrev_set;      /* An enum abbrev_set. */
     uint8_t pg_version;      /* An enum pg_version. */
     uint8_t missing_formats; /* Bits of enum locale_use. */
-    bool has_older_nodes;    /* Some node may not know the values of cluster version 13. */
     bool needs_xml_document; /* The setting xmloption is document. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
@@ -79,16 +78,6 @@ static inline bool type_env_is_on(const struct type_env *env, const char *settin
     if (env->read_now)
         *env->read_now = true;
     return env->names->is_on(env->names_ctx, setting);
-}
-
-/* Fails with object_not_in_prerequisite_state (55000) if a node would misread the value `what`. */
-static inline int type_env_check_upgraded(const struct type_env *env, const char *what,
-                                          struct err *err)
-{
-    if (!env || !env->has_older_nodes)
-        return 0;
-    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                   "cannot use %s until the upgrade to cluster version 13 is finalized", what);
 }
 
 #endif

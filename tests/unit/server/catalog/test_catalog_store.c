@@ -48,7 +48,7 @@ static void check_news(struct task *task, void *arg)
     static struct cluster c;
     start_cluster(task, &c, 1, 0);
     struct fixture f = {.task = task, .kv = c.nodes[0].kv, .known = catalog_create(0)};
-    rt_ok(catalog_store_bootstrap(task, f.kv, (struct cluster_birth){0}, &err), &err);
+    rt_ok(catalog_store_bootstrap(task, f.kv, &err), &err);
     rt_check(learn(&f) > 0);
     rt_check(learn(&f) == 0);
     for (uint32_t i = 0; i < OBJECTS; i++) {

@@ -13,6 +13,7 @@
 #include "server/security/auth/login_throttle.h"
 #include "server/security/auth/scram.h"
 #include "server/security/ldap_login.h"
+#include "server/upgrade/repair/login_syntax.h"
 #include "tests/support/rt_test.h"
 
 #define SECOND UINT64_C(1000000000)
@@ -146,10 +147,19 @@ static void test_rules(void **state)
 
 static void test_rules_of_version_13(void **state)
 {
-    static const char text[] = "host \"shop\"\"ann\" all trust\n"
-                               "host \"shop\"bob all trust\n"
-                               "host all \"eve\"10.0.0.0 255.0.0.0 trust\n"
-                               "hostssl all all all \"md5\"clientcert=verify-ca";
+    static const char stored[] = "host \"shop\"\"ann\" all trust\n"
+                                 "host \"shop\"bob all trust\n"
+                                 "host all \"eve\"10.0.0.0 255.0.0.0 trust\n"
+                                 "hostssl all all all \"md5\"clientcert=verify-ca";
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct cat_setting setting = {.name = "login_rules", .value = stored};
+    struct cat_object cluster = {.arena = &arena, .settings = &setting, .n_settings = 1};
+    assert_int_equal(line_for(stored, "ann", "10.0.0.1", true), -1);
+    assert_true(login_syntax_repair(&cluster));
+    assert_false(login_syntax_repair(&cluster));
+
+    const char *text = setting.value;
     assert_int_equal(line_for(text, "ann", "10.0.0.1", true), 1);
     assert_int_equal(line_for(text, "bob", "10.0.0.1", true), 2);
     assert_int_equal(line_for(text, "eve", "10.0.0.1", true), 3);
@@ -157,6 +167,7 @@ static void test_rules_of_version_13(void **state)
 
     assert_int_equal(line_for("host all \"a\"\"b\" all trust", "a\"b", "10.0.0.1", true), 1);
     assert_int_equal(line_for("host \"shop\"\"ann\" all password", "ann", "10.0.0.1", true), -1);
+    arena_done(&arena);
 }
 
 /* ---- login throttling ---- */

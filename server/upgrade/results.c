@@ -1,0 +1,172 @@
+/* results.c: records in the catalog what the results of an earlier release have affected. */
+#include "server/upgrade/results.h"
+
+#include <string.h>
+
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/older_results.h"
+#include "server/schema/index_refresh.h"
+#include "server/schema/index_stamp.h"
+#include "server/schema/rows/ddl_verify.h"
+#include "server/schema/rows/invalid_row.h"
+#include "server/upgrade/revised.h"
+
+/* The lock admits readers and writers. *table is NULL if it has been dropped. */
+static int lock_table(struct ddl *d, uint32_t oid, const struct cat_object **table, struct err *err)
+{
+    if (ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
+        return err->code;
+    *table = catalog_view_object(d->view, oid);
+    return 0;
+}
+
+int results_examine_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    const struct cat_object *table = NULL;
+    int rc = lock_table(d, table_oid, &table, err);
+    if (rc || !table)
+        return rc;
+
+    struct cat_object *copy = cat_object_copy(table);
+    for (uint32_t i = 0; i < copy->relation->n_indexes; i++) {
+        struct cat_index *index = &copy->relation->indexes[i];
+        if (index->keys->results != RESULTS_UNEXAMINED)
+            continue;
+
+        bool is_affected = revised_in_expression(d, table, index->predicate);
+        for (uint32_t k = 0; k < index->n_keys; k++)
+            is_affected |= revised_in_expression(d, table, index->keys[k].expr);
+        index->keys->results = is_affected ? RESULTS_AFFECTED : RESULTS_CURRENT;
+    }
+    return ddl_put(d, table, copy, err);
+}
+
+bool results_need_comparison(const struct cat_index *index)
+{
+    return index->valid && index->n_keys && index->keys->results == RESULTS_AFFECTED &&
+           index_stamp_guards_constraint(index);
+}
+
+int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    const struct cat_object *table = NULL;
+    int rc = lock_table(d, table_oid, &table, err);
+    for (uint32_t i = 0; !rc && table && i < table->relation->n_indexes; i++) {
+        if (!results_need_comparison(&table->relation->indexes[i]))
+            continue;
+
+        /* An expression that now fails for a stored row has another result too. */
+        bool differs = false;
+        rc = index_refresh_compare(d, table, &table->relation->indexes[i], &differs, err);
+        if (rc ? !results_failure_is_finding(err) : !differs)
+            continue;
+
+        err_clear(err);
+        struct cat_object *copy = cat_object_copy(table);
+        copy->relation->indexes[i].keys->results = RESULTS_OUTDATED;
+        rc = ddl_put(d, table, copy, err);
+        table = catalog_view_object(d->view, table_oid);
+    }
+    return rc;
+}
+
+/* A partitioned table's check is valid only if it is valid in all partitions. */
+static int invalidate_check(struct ddl *d, uint32_t table_oid, const char *name, struct err *err)
+{
+    for (uint32_t oid = table_oid; oid;) {
+        const struct cat_object *table = NULL;
+        int rc = lock_table(d, oid, &table, err);
+        if (rc || !table)
+            return rc;
+
+        struct cat_object *copy = cat_object_copy(table);
+        for (uint32_t i = 0; i < copy->relation->n_constraints; i++) {
+            struct cat_constraint *c = &copy->relation->constraints[i];
+            c->validated &= !c->check_expr || strcmp(c->name, name) != 0;
+        }
+        oid = is_partition(table) ? table->parent_oid : 0;
+        if (ddl_put(d, table, copy, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int verify_checks(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    for (uint32_t i = 0; i < catalog_view_object(d->view, table_oid)->relation->n_constraints;
+         i++) {
+        const struct cat_object *table = catalog_view_object(d->view, table_oid);
+        const struct cat_constraint *check = &table->relation->constraints[i];
+        if (!check->validated || !revised_in_expression(d, table, check->check_expr))
+            continue;
+
+        bool is_violated = false;
+        if (invalid_row_find_for_check(d, table, check, &is_violated, err))
+            return err->code;
+        if (!is_violated)
+            continue;
+
+        log_event(d->s->node->log, LOG_WARN, "check_not_valid",
+                  LOG_TEXT("database", d->po.database_name), LOG_TEXT("table", table->name),
+                  LOG_TEXT("constraint", check->name));
+        if (invalidate_check(d, table_oid, arena_strdup(d->arena, check->name), err))
+            return err->code;
+    }
+    return 0;
+}
+
+static bool has_revised_columns_or_bounds(struct ddl *d, const struct cat_object *table)
+{
+    bool is_revised = false;
+    for (uint32_t i = 0; i < table->relation->n_columns; i++) {
+        const struct cat_column *column = &table->relation->columns[i];
+        is_revised |= !column->dropped && (revised_in_domain(d, column) ||
+                                           revised_in_expression(d, table, column->generated_expr));
+    }
+
+    while ((table = partition_parent(d->view, table))) {
+        const struct cat_texts *key = &table->relation->partition_key;
+        for (uint32_t i = 0; i < partition_count(key); i++)
+            is_revised |= revised_in_expression(d, table, partition_item(key, i));
+    }
+    return is_revised;
+}
+
+static int mark_rows(struct ddl *d, uint32_t table_oid, enum older_results results, struct err *err)
+{
+    const struct cat_object *table = NULL;
+    int rc = lock_table(d, table_oid, &table, err);
+    if (rc || !table || table->relation->results == results)
+        return rc;
+
+    struct cat_object *copy = cat_object_copy(table);
+    copy->relation->results = results;
+    return ddl_put(d, table, copy, err);
+}
+
+int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    const struct cat_object *table = NULL;
+    int rc = lock_table(d, table_oid, &table, err);
+    if (rc || !table || !table->relation->results)
+        return rc;
+    if (verify_checks(d, table_oid, err))
+        return err->code;
+
+    bool is_contradicted = false;
+    table = catalog_view_object(d->view, table_oid);
+    if (has_revised_columns_or_bounds(d, table) &&
+        invalid_row_find(d, table, &is_contradicted, err))
+        return err->code;
+    return mark_rows(d, table_oid, is_contradicted ? RESULTS_AFFECTED : RESULTS_CURRENT, err);
+}
+
+bool results_failure_is_finding(const struct err *failure)
+{
+    return failure->code && !ddl_verify_is_fatal(failure->code);
+}
+
+int results_report_rows(struct ddl *d, uint32_t table_oid, struct err *err)
+{
+    return mark_rows(d, table_oid, RESULTS_AFFECTED, err);
+}

@@ -1,0 +1,136 @@
+/* revised.c: searches a bound expression for what has changed. */
+#include "server/upgrade/revised.h"
+
+#include <string.h>
+
+#include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
+#include "types/func/func_oid.h"
+#include "types/search/dictionary.h"
+#include "types/type/array.h"
+
+struct search {
+    struct arena *arena;
+    bool has_locale;
+    bool is_found;
+};
+
+static bool is_revised_function(const struct expr *e)
+{
+    const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    if (!f)
+        return false;
+
+    bool extracts = strcmp(f->name, "extract") == 0 || strcmp(f->name, "date_part") == 0;
+    if (extracts)
+        return e->args[e->n_args - 1]->type == TYPE_INTERVAL;
+    if (strstr(f->name, "pow"))
+        return e->type == TYPE_NUMERIC;
+    return strcmp(f->name, "unaccent") == 0 || strcmp(f->name, "to_number") == 0;
+}
+
+static bool may_have_new_stop_words(const struct expr *e)
+{
+    if (e->type != TYPE_REGCONFIG && e->type != TYPE_REGDICTIONARY)
+        return false;
+    if (e->op != EXPR_CONST || e->type == TYPE_REGDICTIONARY)
+        return true;
+
+    const struct language *language = language_of((uint32_t)e->value.u.i64);
+    return !language || language->id == LANGUAGE_turkish || language->id == LANGUAGE_nepali;
+}
+
+static bool may_have_other_collation(const struct search *s, const struct expr *e)
+{
+    uint32_t element = array_element_type(e->type);
+    bool is_named = e->collation && e->collation != COLLATION_DEFAULT;
+    bool has_fields = type_is_record(e->type) || type_is_record(element);
+
+    /* A name that is made from a text had the collation "C", which the expression no longer
+     * shows. */
+    bool is_name = e->type == TYPE_NAME || element == TYPE_NAME;
+
+    /* Some functions of arrays ignored the order of the database. */
+    bool searches_by_locale = s->has_locale && e->op == EXPR_FUNC && e->n_args &&
+                              collate_of_type(e->args[0]->type) &&
+                              array_element_type(e->args[0]->type);
+    return is_named || has_fields || is_name || searches_by_locale;
+}
+
+static bool search_node(const struct expr *e, void *arg, bool *stop)
+{
+    /* Any routine that is not inlined counts, because its body is bound only when it runs. */
+    struct search *s = arg;
+    struct routine_call call;
+    s->is_found |= routine_call_of(e, s->arena, &call) || may_have_other_collation(s, e) ||
+                   is_revised_function(e) || may_have_new_stop_words(e);
+    *stop = s->is_found;
+    return true;
+}
+
+static bool has_citext(const struct ddl *d)
+{
+    return catalog_extension(d->view, FN_STRPOS_CITEXT_CITEXT);
+}
+
+/* The binder replaces these functions of citext by others. */
+static bool may_call_citext(const struct ddl *d, const char *text)
+{
+    return (strstr(text, "strpos") || strstr(text, "translate")) && has_citext(d);
+}
+
+/* Routines chose among a user's operators, and among functions of domains, by other rules. The body
+ * of an inlined routine would not show such a choice. */
+static bool may_have_other_choices(const struct ddl *d)
+{
+    static const uint32_t classes[] = {CLASS_TYPE, CLASS_PROC};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++) {
+        const struct cat_object *obj = NULL;
+        for (uint64_t at = 0; (obj = catalog_view_next(d->view, classes[i], &at));) {
+            if (obj->function ? obj->function->kind == 'o'
+                              : catalog_domain(d->view, obj->oid) != NULL)
+                return true;
+            task_tick(d->task, 1);
+        }
+    }
+    return false;
+}
+
+bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text)
+{
+    if (!text)
+        return false;
+
+    struct binder b;
+    struct expr *e = NULL;
+    struct err ignored;
+    bind_init(&b, &d->po, d->arena);
+    if (may_have_other_choices(d) || has_citext(d))
+        b.inline_call = NULL;
+    if (bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored))
+        return true;
+
+    struct search s = {.arena = d->arena, .has_locale = b.has_locale};
+    expr_walk(e, search_node, &s);
+    return s.is_found || may_call_citext(d, text);
+}
+
+bool revised_in_domain(struct ddl *d, const struct cat_column *column)
+{
+    bool has_check = false;
+    const struct cat_object *domain = NULL;
+    for (uint32_t oid = column->domain_oid; (domain = catalog_domain(d->view, oid));
+         oid = domain->type->base.domain_oid) {
+        for (uint32_t i = 0; i < domain->type->n_constraints; i++) {
+            const struct cat_constraint *c = &domain->type->constraints[i];
+            /* A cast would also fail for the values that NOT VALID has let stay. */
+            if (c->check_expr && !c->validated)
+                return false;
+            has_check |= c->check_expr != NULL;
+        }
+    }
+    return has_check;
+}

@@ -1,0 +1,21 @@
+/* revised.h: tells whether a stored expression may have had other results before cluster version
+ * 16.
+ *
+ * Earlier releases ignored many collations in stored expressions and in routines, and chose some
+ * operators differently there. These built-in results have changed too: small powers of a numeric,
+ * also in to_number, the quarter of a negative interval, unaccent of a fraction, hstore of a NULL
+ * row, and text search in Turkish and Nepali.
+ *
+ * The answer errs toward true, which costs the rebuild of an index or the scan of a table.
+ */
+#ifndef CAIRN_SERVER_UPGRADE_REVISED_H
+#define CAIRN_SERVER_UPGRADE_REVISED_H
+
+#include "server/schema/common/ddl_access.h"
+
+/* `text` is an expression of `table`, or NULL. */
+bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text);
+/* Returns whether the column has a domain with checks that all its values must pass. */
+bool revised_in_domain(struct ddl *d, const struct cat_column *column);
+
+#endif
