@@ -30,7 +30,11 @@ kill_repeatedly() { # NODE...
 }
 fingerprint() { (cd "$(node_store 1)" && find . -type f ! -name LOCK -exec cksum {} + | sort -k 3 | cksum); }
 has_logged() { grep -aq "$2" "$(node_store "$1").log"; }
-reads() { q "EXPLAIN SELECT id FROM period WHERE $1" | grep -c "$2"; }
+# On six nodes, an index costs about as much as a scan of 5,000 rows, so the table grows first.
+reads() {
+    q "BEGIN; INSERT INTO period SELECT i, '1 month', i FROM generate_series(10001, 40000) i; ANALYZE period;
+        EXPLAIN SELECT id FROM period WHERE $1; ROLLBACK" | grep -c "$2"
+}
 check_answers() {
     for n in $nodes; do
         check "$1: a search on node $n" '1 2 3' \
@@ -103,7 +107,6 @@ is_migrated() {
         [ "$(q "SELECT conname FROM pg_constraint WHERE NOT convalidated")" = is_ordered ]
 }
 eventually is_migrated
-q 'ANALYZE period'
 check 'both indexes are read' '1 1' \
     "$(reads 'extract(quarter FROM length) = -2' period_quarter) $(reads "lower(note) = 'a'" period_note)"
 check_answers 'after the migration'
