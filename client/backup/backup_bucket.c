@@ -74,10 +74,11 @@ static struct key key_of(const struct bucket *b, uint64_t number)
 static void take_page(struct bucket *b, const xmlNode *page, uint64_t *highest)
 {
     size_t skip = strlen(b->prefix);
+    bool is_encoded = s3_xml_is_encoded(page);
     for (const xmlNode *entry = NULL; (entry = s3_xml_find(page, entry, "Contents"));) {
         struct key key;
         char size[24];
-        if (!s3_xml_text(entry, "Key", key.s, sizeof key.s) ||
+        if (!s3_xml_key(entry, "Key", is_encoded, key.s, sizeof key.s) ||
             !s3_xml_text(entry, "Size", size, sizeof size) || strncmp(key.s, b->prefix, skip) != 0)
             continue;
         uint64_t data_number = backup_store_data_number_of(key.s + skip);
@@ -101,9 +102,10 @@ static void take_page(struct bucket *b, const xmlNode *page, uint64_t *highest)
 static void take_folders(struct bucket *b, const xmlNode *page)
 {
     size_t skip = strlen(b->prefix);
+    bool is_encoded = s3_xml_is_encoded(page);
     for (const xmlNode *entry = NULL; (entry = s3_xml_find(page, entry, "CommonPrefixes"));) {
         struct key key;
-        if (!s3_xml_text(entry, "Prefix", key.s, sizeof key.s) ||
+        if (!s3_xml_key(entry, "Prefix", is_encoded, key.s, sizeof key.s) ||
             strncmp(key.s, b->prefix, skip) != 0)
             continue;
         buf_put(&b->folders, key.s + skip, strcspn(key.s + skip, "/"));
@@ -119,7 +121,7 @@ static int list_page(struct bucket *b, char *token, size_t size, uint64_t *highe
     char more[8];
     buf_put_text(&query, *token ? "continuation-token=" : "");
     s3_put_escaped(&query, token, false);
-    buf_printf(&query, "%sdelimiter=%%2F&list-type=2&prefix=", *token ? "&" : "");
+    buf_printf(&query, "%sdelimiter=%%2F&encoding-type=url&list-type=2&prefix=", *token ? "&" : "");
     s3_put_escaped(&query, b->prefix, false);
     buf_put_u8(&query, 0);
     struct s3_request r = {.method = "GET", .key = "", .query = (const char *)query.data};

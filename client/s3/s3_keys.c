@@ -106,8 +106,7 @@ static int check_supported(const struct profile *p, struct err *err)
     return 0;
 }
 
-static int choose_source(const struct profile *p, bool prefers_identity, struct source *out,
-                         struct err *err)
+static int choose_source(const struct profile *p, struct source *out, struct err *err)
 {
     bool has_identity =
         find_setting(p, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file", out->token_path);
@@ -117,8 +116,7 @@ static int choose_source(const struct profile *p, bool prefers_identity, struct 
         return check_supported(p, err);
 
     out->kind = SOURCE_FILE;
-    if (!(has_identity && prefers_identity) &&
-        s3_credentials_parse(read_all(&p->credentials), p->name, &out->credentials))
+    if (s3_credentials_parse(read_all(&p->credentials), p->name, &out->credentials))
         return 0;
 
     if (has_identity) {
@@ -150,7 +148,7 @@ static int choose_source(const struct profile *p, bool prefers_identity, struct 
                     p->credentials_path);
 }
 
-static int find_source(bool prefers_identity, struct source *out, struct err *err)
+static int find_source(struct source *out, struct err *err)
 {
     const char *id = s3_issuer_variable("AWS_ACCESS_KEY_ID");
     const char *secret = s3_issuer_variable("AWS_SECRET_ACCESS_KEY");
@@ -159,7 +157,7 @@ static int find_source(bool prefers_identity, struct source *out, struct err *er
         return read_variables(id, secret, &out->credentials, err);
     struct profile profile;
     read_profile(&profile);
-    int rc = choose_source(&profile, prefers_identity, out, err);
+    int rc = choose_source(&profile, out, err);
     buf_done(&profile.credentials);
     buf_done(&profile.config);
     return rc;
@@ -196,7 +194,7 @@ static time_t halve_rest(const struct s3_keys *keys, time_t now_s, time_t max_s)
 static int renew(struct s3_keys *keys, time_t now_s, struct err *err)
 {
     struct source source;
-    if (find_source(keys->prefers_identity, &source, err) || ask_source(keys, &source, err))
+    if (find_source(&source, err) || ask_source(keys, &source, err))
         return err->code;
     time_t expires_at_s = source.credentials.expires_at_s;
     if (expires_at_s && expires_at_s <= now_s) {
@@ -213,7 +211,7 @@ int s3_keys_init(struct s3_keys *keys, const char *endpoint, const char *region,
                  struct err *err)
 {
     struct source source;
-    if (find_source(false, &source, err))
+    if (find_source(&source, err))
         return err->code;
     *keys = (struct s3_keys){.endpoint = endpoint,
                              .region = region,
@@ -245,28 +243,9 @@ static bool is_same(const struct s3_credentials *a, const struct s3_credentials 
            strcmp(a->token, b->token) == 0;
 }
 
-/* If both the credentials file and a web identity are configured, chooses the identity for as long
- * as the file has the keys that the store has rejected. */
-static void choose_after_rejection(struct s3_keys *keys)
-{
-    struct source source;
-    struct err ignored;
-    if (find_source(false, &source, &ignored) || source.kind != SOURCE_FILE || !*source.token_path)
-        return;
-
-    bool has_used_file = !keys->prefers_identity;
-    if (has_used_file)
-        keys->rejected = keys->current;
-    keys->prefers_identity = is_same(&source.credentials, &keys->rejected);
-    if (has_used_file && keys->prefers_identity && !keys->is_quiet)
-        fprintf(stderr, "cairnctl: the object store rejected the keys in the credentials file; "
-                        "trying the web identity\n");
-}
-
 bool s3_keys_replace(struct s3_keys *keys, time_t now_s)
 {
     struct s3_credentials before = keys->current;
     struct err ignored;
-    choose_after_rejection(keys);
     return !renew(keys, now_s, &ignored) && !is_same(&before, &keys->current);
 }

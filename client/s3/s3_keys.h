@@ -9,11 +9,8 @@
  *     5. the profile's keys in the config file
  *     6. the container's credential service
  *
- * Release 0.13 used 2 and ignored 3, and release 0.14 put 3 first, as AWS's CLI does. To keep the
- * setups of both working, 3 takes over with a warning when the store rejects the keys of 2.
- *
  * Invariants:
- * 1. Any other failure is an error, and the next source is not tried. Nothing is probed, so an
+ * 1. A failure is an error, and the next source is not tried. Nothing is probed, so an
  *    instance metadata service is never contacted.
  * 2. Every renewal reads the token files again.
  * 3. No error contains a key, a token, a command line, a command's output or a container's URL.
@@ -34,8 +31,6 @@ struct s3_keys {
     bool is_fixed;                 /* The credentials come from variables, which cannot change. */
     struct s3_credentials current; /* The key ID is empty until the first credentials arrive. */
     time_t renew_at_s;
-    bool prefers_identity; /* The store has rejected the file's keys, which are `rejected`. */
-    struct s3_credentials rejected;
 };
 
 /* Checks that a source is configured, without contacting it. The strings must outlive `keys`. */

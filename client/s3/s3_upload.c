@@ -148,11 +148,15 @@ static bool has_prefix_in_folder(const char *key, const char *prefix)
 int s3_upload_tidy(struct s3 *s3, const char *prefix, struct err *err)
 {
     struct s3_request r = {.method = "GET", .key = "", .may_be_missing = true};
-    int rc = ask_about(s3, &r, "prefix=", prefix, "&uploads=", err);
+    int rc = ask_about(s3, &r, "encoding-type=url&prefix=", prefix, "&uploads=", err);
     xmlNode *root = rc ? NULL : s3_xml_parse(buf_reader_of(r.answer.data, r.answer.len));
+    if (!rc && r.status == S3_OK && !s3_xml_find(root, NULL, "ListMultipartUploadsResult"))
+        rc = err_set(err, ERR_IO_ERROR, "the response for %s is not a list of uploads", prefix);
+
+    bool is_encoded = s3_xml_is_encoded(root);
     for (const xmlNode *upload = NULL; (upload = s3_xml_find(root, upload, "Upload"));) {
         char found[KEY_BYTES_MAX + 1], id[S3_UPLOAD_ID_MAX];
-        if (s3_xml_text(upload, "Key", found, sizeof found) &&
+        if (s3_xml_key(upload, "Key", is_encoded, found, sizeof found) &&
             has_prefix_in_folder(found, prefix) && s3_xml_text(upload, "UploadId", id, sizeof id))
             abort_upload(s3, found, id);
     }

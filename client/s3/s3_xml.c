@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <libxml/parser.h>
+#include <libxml/uri.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -58,6 +59,30 @@ bool s3_xml_text(const xmlNode *parent, const char *name, char *out, size_t size
     for (char *c = out; *c; c++)
         if ((unsigned char)*c < ' ')
             *c = ' ';
+    return fits;
+}
+
+bool s3_xml_is_encoded(const xmlNode *list)
+{
+    char encoding[sizeof "url"];
+    return s3_xml_text(list, "EncodingType", encoding, sizeof encoding) &&
+           strcmp(encoding, "url") == 0;
+}
+
+bool s3_xml_key(const xmlNode *entry, const char *name, bool is_encoded, char *out, size_t size)
+{
+    if (!is_encoded)
+        return s3_xml_text(entry, name, out, size);
+
+    /* A key has at most 1,024 bytes. A plus sign stands for a space. */
+    char text[(3 * 1024) + 1];
+    bool fits = s3_xml_text(entry, name, text, sizeof text);
+    for (char *plus = text; (plus = strchr(plus, '+'));)
+        *plus = ' ';
+    xmlURIUnescapeString(text, 0, text);
+
+    fits &= strlen(text) < size;
+    snprintf(out, size, "%s", fits ? text : "");
     return fits;
 }
 

@@ -16,7 +16,12 @@ const xmlNode *s3_xml_find(const xmlNode *root, const xmlNode *previous, const c
 /* Copies the text of the first element called `name` within `parent`. Returns false and leaves
  * `out` empty if the element is absent or too long. */
 bool s3_xml_text(const xmlNode *parent, const char *name, char *out, size_t size);
-/* Does the same for one element of a response that has not been parsed. */
+/* Returns whether a list has its keys in the encoding of URLs. Requests ask for that, because XML
+ * cannot hold all keys, but not every store complies. */
+bool s3_xml_is_encoded(const xmlNode *list);
+/* Acts as s3_xml_text for a key or a prefix in an entry of a list. */
+bool s3_xml_key(const xmlNode *entry, const char *name, bool is_encoded, char *out, size_t size);
+/* Acts as s3_xml_text for one element of a response that has not been parsed. */
 bool s3_xml_answer_text(struct buf_reader answer, const char *name, char *out, size_t size);
 
 #endif

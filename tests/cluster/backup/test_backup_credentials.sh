@@ -40,7 +40,8 @@ AWS_SHARED_CREDENTIALS_FILE=$DIR/keys at 4 0 'every byte' backup verify s3://vau
 check 'the credentials file precedes the web identity' '' "$(cat "$STORE/issued")"
 write_keys outdated
 put "$STORE/identity" 'hush+first&token'
-AWS_SHARED_CREDENTIALS_FILE=$DIR/keys at 4 0 'trying the web identity' backup verify s3://vault/manual
+AWS_SHARED_CREDENTIALS_FILE=$DIR/keys at 4 5 'status 400 ExpiredToken' backup verify s3://vault/manual
+check 'rejected keys are not replaced by another identity' '' "$(cat "$STORE/issued")"
 unset AWS_WEB_IDENTITY_TOKEN_FILE AWS_ROLE_ARN AWS_ENDPOINT_URL_STS
 
 # ---- container credentials ----

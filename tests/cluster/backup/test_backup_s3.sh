@@ -142,6 +142,10 @@ touch -d '19 seconds ago' "$STORE/vault/killed/lock"
 ends 0 'whole as of' backup create s3://vault/killed --wait
 check_silent 'its parts are given up' ls "$STORE/uploads"
 
+# XML cannot hold the name of this object.
+touch "$STORE/vault/killed/zz$(printf '\001')"
+ends 0 'every byte' backup verify s3://vault/killed
+
 kill -TERM "$BUCKET_PID"
 wait "$BUCKET_PID" 2>/dev/null
 ends 1 'does not answer' backup ls "$BAK"

@@ -338,12 +338,25 @@ static bool is_empty_directory(const char *path)
     return count <= 2;
 }
 
+static void put_key(struct exchange *x, const char *text, bool is_encoded)
+{
+    for (const unsigned char *c = (const unsigned char *)text; *c; c++) {
+        if (!is_encoded)
+            buf_printf(&x->answer, "%c%s", *c, *c == '&' ? "amp;" : "");
+        else if (*c == ' ')
+            buf_put_u8(&x->answer, '+');
+        else
+            buf_printf(&x->answer, "%%%02X", *c);
+    }
+}
+
 static void list_objects(struct exchange *x)
 {
     struct text prefix = find_parameter(x, "prefix="), after = find_parameter(x, "token=");
     struct dirent **entries = NULL;
     char path[4 * NAME_BYTES];
     int listed = 0, i = 0;
+    bool is_encoded = strstr(x->query, "encoding-type=url") && !exists("old");
     snprintf(path, sizeof path, "%s/%s", x->path, prefix.s);
     int n = scandir(path, &entries, NULL, alphasort);
     buf_put_text(&x->answer,
@@ -357,19 +370,20 @@ static void list_objects(struct exchange *x)
             continue;
         buf_put_text(&x->answer,
                      S_ISDIR(st.st_mode) ? "<CommonPrefixes><Prefix>" : "<Contents><Key>");
-        for (const char *c = prefix.s; *c; c++)
-            buf_printf(&x->answer, "%c%s", *c, *c == '&' ? "amp;" : "");
+        put_key(x, prefix.s, is_encoded);
+        put_key(x, name, is_encoded);
         if (S_ISDIR(st.st_mode))
-            buf_printf(&x->answer, "%s/</Prefix></CommonPrefixes>", name);
+            buf_put_text(&x->answer, "/</Prefix></CommonPrefixes>");
         else
-            buf_printf(&x->answer, "%s</Key><Size>%lld</Size></Contents>", name,
-                       (long long)st.st_size);
+            buf_printf(&x->answer, "</Key><Size>%lld</Size></Contents>", (long long)st.st_size);
         listed++;
     }
     buf_printf(&x->answer, "<IsTruncated>%s</IsTruncated>", i < n ? "true" : "false");
     if (i < n)
         buf_printf(&x->answer, "<NextContinuationToken>%s</NextContinuationToken>",
                    entries[i - 1]->d_name);
+    if (is_encoded)
+        buf_put_text(&x->answer, "<EncodingType>url</EncodingType>");
     buf_put_text(&x->answer, "</ListBucketResult>");
     while (n-- > 0)
         free(entries[n]);
@@ -437,9 +451,13 @@ static void serve_upload(struct exchange *x)
 static void list_uploads(struct exchange *x)
 {
     struct text key = find_parameter(x, "prefix="), dir = name_upload(x->path, key.s);
-    if (exists(dir.s))
-        buf_printf(&x->answer, "<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>", key.s,
-                   dir.s);
+    buf_put_text(&x->answer, "<ListMultipartUploadsResult>");
+    if (exists(dir.s)) {
+        buf_put_text(&x->answer, "<Upload><Key>");
+        put_key(x, key.s, true);
+        buf_printf(&x->answer, "</Key><UploadId>%s</UploadId></Upload>", dir.s);
+    }
+    buf_put_text(&x->answer, "<EncodingType>url</EncodingType></ListMultipartUploadsResult>");
 }
 
 /* ---- HTTP ---- */
