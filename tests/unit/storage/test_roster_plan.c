@@ -76,11 +76,10 @@ static bool step(void)
     assert_true(node_set_is_subset(was, counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
         struct node_set holders = id.roster.holders[i], held = before.roster.holders[i];
-        /* A group can have five replicas, and return to three. */
+        /* A group only moves toward the wanted number of replicas. */
         uint32_t held_count = node_set_count(held);
         uint32_t wanted = membership_wanted_replicas(&id, PLACE_SYSTEM_GROUP + i);
-        assert_in_range(node_set_count(holders),
-                        held_count < PLACE_REPLICAS ? held_count : PLACE_REPLICAS,
+        assert_in_range(node_set_count(holders), wanted < held_count ? wanted : held_count,
                         wanted > held_count ? wanted : held_count);
         assert_false(node_set_overlaps(
             node_set_minus(holders, held),
