@@ -16,11 +16,6 @@ bool rpc_crash_is_cause(const struct err *error)
     return error->code == ERR_INTERNAL_ERROR && strcmp(error->message, crash_message) == 0;
 }
 
-bool rpc_crash_has_ended(const struct rpc_stream *stream)
-{
-    return rpc_crash_is_cause(&stream->err);
-}
-
 /* ---- the node that crashes ---- */
 
 /* The frame is written at once, because the core's turn may never end. */

@@ -16,8 +16,6 @@
 /* Sets and returns the internal_error (XX000) of a statement that has crashed another node. */
 int rpc_crash_fail(struct err *err);
 bool rpc_crash_is_cause(const struct err *error);
-/* Returns whether the other node has crashed while it served this stream. */
-bool rpc_crash_has_ended(const struct rpc_stream *stream);
 /* Writes a one-way message at once to each node that this core has dialed. A node may receive it
  * several times, and one that does not know the method ignores it. */
 void rpc_crash_broadcast(struct core *core, struct rpc *rpc, uint16_t method, const void *message,

@@ -121,7 +121,6 @@ static int check_buffer_limit(struct option_check *c, const struct ast_def_elem 
                    "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB");
 }
 
-/* These checks apply only under version 18, because earlier releases accepted such statements. */
 static int check_vacuum_conflicts(struct option_check *c, const struct ast_vacuum_stmt *stmt)
 {
     bool is_full = option_is_on(stmt->options, "full");
@@ -467,7 +466,7 @@ int statement_options_check(struct session *s, const struct ast_node *statement,
     struct option_check c = {.view = &s->view, .unused = unused, .err = err};
     arena_init(&c.arena, &s->account);
     int rc = check_statement(&c, statement);
-    if (!rc && ast_is(vacuum_stmt, statement) && s->view.pg_version >= PG_18)
+    if (!rc && ast_is(vacuum_stmt, statement))
         rc = check_vacuum_conflicts(&c, ast_to(vacuum_stmt, statement));
     arena_done(&c.arena);
     return rc;
