@@ -568,6 +568,24 @@ static int check_seen(struct insert_op *ins, struct batch *rows, const bool *liv
     return rc;
 }
 
+/* An index that is not known to be current may have the key for another row, or for none. */
+static int verify_conflicts(struct insert_op *ins, struct batch *rows, const bool *live,
+                            const uint32_t *conflict, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < rows->n_rows && !rc; i++) {
+        uint32_t index = ins->order[conflict[i]];
+        const struct plan_target_index *plan = ins->target.indexes[index].plan;
+        if (live[i] || !plan->partial || !plan->exprs.n || plan->exclusion)
+            continue;
+
+        struct batch *one = take_row(ins, rows, i);
+        rc = target_verify_conflict(&ins->target, index, one, err);
+        batch_destroy(one);
+    }
+    return rc;
+}
+
 /* written: those of the rows that met no conflict. */
 static int check_written(struct insert_op *ins, struct batch *rows, const struct batch *written,
                          struct err *err)
@@ -598,6 +616,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         rc = write_or_wait(ins, rows, live, conflict, err);
     if (rc == 0)
         rc = check_seen(ins, rows, live, conflict, err);
+    if (rc == 0 && ins->plan->on_conflict != PLAN_CONFLICT_ERROR)
+        rc = verify_conflicts(ins, rows, live, conflict, err);
     uint16_t *sel = arena_array(rows->arena, uint16_t, n + 1);
     for (uint32_t i = 0; rc == 0 && i < n; i++)
         if (live[i])

@@ -165,5 +165,8 @@ bool target_fetch_unread(struct target *t, struct batch *rows, uint32_t row, uin
  * not wait). *row NULL: gone. key: the table's key of it, in the row's arena. */
 int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,
                  struct batch **row, struct bytes_view *key, struct err *err);
+/* Fails with object_not_in_prerequisite_state (55000) if the entry that the one row of `row`
+ * conflicts with was computed by other rules, and is no real conflict (library-stamps.md). */
+int target_verify_conflict(struct target *t, uint32_t index, struct batch *row, struct err *err);
 
 #endif

@@ -553,3 +553,53 @@ int target_fetch(struct target *t, uint32_t index, const struct bytes_view *inde
     buf_done(&bytes);
     return rc;
 }
+/* Sets *fits to whether the entry with this key, if there is one, leads to a row that has the
+ * key. */
+static int compare_entry(struct target *t, uint32_t index, const struct bytes_view *entry,
+                         bool *fits, struct err *err)
+{
+    struct batch *row = NULL;
+    struct bytes_view row_key;
+    if (target_fetch(t, index, entry, 0, &row, &row_key, err))
+        return err->code;
+
+    if (!row) {
+        struct buf key = {0};
+        bool has_entry = false;
+        int rc = follow_index(t, index, entry, &key, &has_entry, err);
+        buf_done(&key);
+        *fits = !has_entry;
+        return rc;
+    }
+
+    struct bytes_view current;
+    int rc = target_keys(t, index, row, NULL, &current, row->arena, err);
+    *fits = !rc && view_equal(&current, entry);
+    batch_destroy(row);
+    return rc;
+}
+
+int target_verify_conflict(struct target *t, uint32_t index, struct batch *row, struct err *err)
+{
+    struct exec *x = t->x;
+    struct bytes_view entry;
+    bool fits = false;
+    int rc = target_keys(t, index, row, NULL, &entry, row->arena, err);
+    if (rc || (rc = compare_entry(t, index, &entry, &fits, err)) || fits)
+        return rc;
+
+    /* A writer may have changed the row between the two reads. The entry's lock rules that out. */
+    uint32_t since = kv_savepoint(x->env.txn);
+    if (lock_entries(t, index, &entry, 1, row->arena, err) ||
+        compare_entry(t, index, &entry, &fits, err))
+        return err->code;
+    kv_unlock_since(x->env.task, x->env.txn, since);
+    if (fits)
+        return 0;
+
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "index \"%s\" cannot enforce its constraint until it is rebuilt",
+            plan_str(&x->plan->plan, t->indexes[index].plan->name));
+    err_detail(err, "It has this key for a row that has another one now.");
+    return err_hint(err, "Upgrade all nodes, and run REINDEX.");
+}

@@ -5,7 +5,13 @@
 #include "planner/catalog/index_kind.h"
 
 /* Stored values below the first version of the results. */
-enum { STORED_AFFECTED = 1, STORED_OUTDATED = 2 };
+enum { STORED_AFFECTED = 1, STORED_OUTDATED = 2, STORED_UNCOMPARED = 3 };
+
+static const uint32_t stored_values[] = {
+    [RESULTS_CURRENT] = RESULTS_LEVEL,    [RESULTS_UNEXAMINED] = 0,
+    [RESULTS_AFFECTED] = STORED_AFFECTED, [RESULTS_UNCOMPARED] = STORED_UNCOMPARED,
+    [RESULTS_OUTDATED] = STORED_OUTDATED,
+};
 
 bool older_results_apply_to_index(const struct cat_index *index)
 {
@@ -24,11 +30,7 @@ bool older_results_apply_to_rows(const struct cat_relation *table)
 
 uint32_t older_results_encode(enum older_results results)
 {
-    static const uint32_t stored[] = {[RESULTS_CURRENT] = RESULTS_LEVEL,
-                                      [RESULTS_UNEXAMINED] = 0,
-                                      [RESULTS_AFFECTED] = STORED_AFFECTED,
-                                      [RESULTS_OUTDATED] = STORED_OUTDATED};
-    return stored[results];
+    return stored_values[results];
 }
 
 uint32_t older_results_encode_index(const struct cat_index *index)
@@ -43,23 +45,29 @@ uint32_t older_results_encode_index(const struct cat_index *index)
 
 enum older_results older_results_decode(uint32_t stored)
 {
-    if (stored >= RESULTS_LEVEL)
-        return RESULTS_CURRENT;
-    if (stored == STORED_OUTDATED)
-        return RESULTS_OUTDATED;
-    return stored == STORED_AFFECTED ? RESULTS_AFFECTED : RESULTS_UNEXAMINED;
+    for (enum older_results results = RESULTS_AFFECTED; results <= RESULTS_OUTDATED; results++)
+        if (stored == stored_values[results])
+            return results;
+    return stored >= RESULTS_LEVEL ? RESULTS_CURRENT : RESULTS_UNEXAMINED;
 }
 
 bool older_results_hide_index(uint32_t stored)
 {
-    return stored == STORED_AFFECTED || stored == STORED_OUTDATED;
+    return older_results_decode(stored) >= RESULTS_AFFECTED;
 }
 
 int older_results_check_writable(const struct cat_relation *table, struct err *err)
 {
     for (const struct cat_index *x = table->indexes; x < table->indexes + table->n_indexes; x++) {
-        if (!x->valid || !x->n_keys || x->keys->results != RESULTS_OUTDATED)
+        if (!x->valid || !x->n_keys || x->keys->results < RESULTS_UNCOMPARED)
             continue;
+
+        if (x->keys->results == RESULTS_UNCOMPARED) {
+            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                    "index \"%s\" cannot enforce its constraint until it is verified", x->name);
+            err_detail(err, "The upgrade is comparing its keys with the rows of the table.");
+            return err_hint(err, "Try again when \"cairnctl status\" no longer names the index.");
+        }
 
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "index \"%s\" cannot enforce its constraint until it is rebuilt", x->name);

@@ -15,6 +15,8 @@ enum older_results : uint8_t {
     RESULTS_UNEXAMINED,
     /* The index needs a rebuild, or some rows contradict their table's definition. */
     RESULTS_AFFECTED,
+    /* The affected index enforces a constraint, and its keys have not been compared yet. */
+    RESULTS_UNCOMPARED,
     /* The index enforces a constraint, and is known to have other keys than its rows have now. */
     RESULTS_OUTDATED,
 };
@@ -29,7 +31,7 @@ enum older_results older_results_decode(uint32_t stored);
 /* Returns whether a valid index is stored as invalid, so that release 0.15 does not read it. */
 bool older_results_hide_index(uint32_t stored);
 
-/* Fails with object_not_in_prerequisite_state (55000) if an outdated index would misjudge the
+/* Fails with object_not_in_prerequisite_state (55000) if an index might misjudge the
  * conflicts of a new row. */
 MUST_CHECK int older_results_check_writable(const struct cat_relation *table, struct err *err);
 

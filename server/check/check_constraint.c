@@ -285,32 +285,14 @@ static int check_generated_column(struct check *c, const struct cat_column *colu
     return 0;
 }
 
-/* The cast fails for a value outside the domain, so no condition can select these rows. */
-static int check_domain_column(struct check *c, const struct cat_column *column, struct err *err)
-{
-    struct buf text = {0};
-    buf_printf(&text, "c.%s::pg_catalog.text::", check_quote(c, column->name));
-    type_format(column->domain_oid, -1, &text);
-    buf_put_text(&text, " IS NULL");
-
-    uint64_t ignored = 0;
-    int rc = check_count_rows(c, check_take_text(c, &text), &ignored, err);
-    if (rc == ERR_CHECK_VIOLATION)
-        err_set(err, rc,
-                "%s; correct the values, or add the domain's constraint again as NOT VALID",
-                arena_strdup(c->d.arena, err->message));
-    return rc;
-}
-
 /* These values are computed again only after an upgrade, because a user may have replaced a
  * function on purpose. */
 static int check_older_results(struct check *c, const struct cat_column *column, struct err *err)
 {
-    if (column->dropped || c->table->relation->results == RESULTS_CURRENT)
+    bool is_stored = column->generated_expr && !column->is_virtual && !column->dropped;
+    if (!is_stored || c->table->relation->results == RESULTS_CURRENT)
         return 0;
-    if (column->generated_expr && !column->is_virtual)
-        return check_generated_column(c, column, err);
-    return column->domain_oid ? check_domain_column(c, column, err) : 0;
+    return check_generated_column(c, column, err);
 }
 
 static const char *make_array_repair(struct check *c, const struct cat_column *column,

@@ -143,9 +143,10 @@ static void attempt(struct pass *pass, const struct cat_object *table, const str
 static void visit_index(struct pass *pass, const struct cat_object *table,
                         const struct cat_index *x)
 {
-    /* A node of the previous release can have turned a hidden index into an invalid one. */
+    /* Release 0.15 turns an affected index into an invalid one when it changes the table. */
     bool guards = index_stamp_guards_constraint(x);
-    if (x->retired || (guards && !x->valid))
+    bool has_failed_build = !x->valid && x->keys->results == RESULTS_CURRENT;
+    if (x->retired || (guards && has_failed_build))
         return;
     enum library_fit fit = index_library_fit(x, &pass->arena);
     if (fit == LIBRARY_FIT_CURRENT)
@@ -158,7 +159,7 @@ static void visit_index(struct pass *pass, const struct cat_object *table,
         return;
 
     /* The comparison may take longer than the statement of any writer is allowed to. */
-    if (guards && fit == LIBRARY_FIT_UNTRIED)
+    if (guards && x->valid && fit == LIBRARY_FIT_UNTRIED)
         attempt(pass, table, x, false);
 
     /* A rebuild is in vain while release 0.15 may add entries with its own results. */

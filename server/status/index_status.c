@@ -16,11 +16,13 @@ static const char *explain(struct sql_node *node, const struct cat_index *x, enu
     if (x->keys->results == RESULTS_OUTDATED)
         return "refuses new rows until it is rebuilt; upgrade all nodes, run REINDEX, and delete "
                "the duplicates that it names";
+    if (x->keys->results == RESULTS_UNCOMPARED)
+        return "refuses new rows until the upgrade has compared it with its table";
     if (fit == LIBRARY_FIT_CURRENT && store_level(node->store) < RESULTS_LEVEL)
         return "is not read until it is rebuilt, which starts when the upgrade is finalized";
     if (fit == LIBRARY_FIT_CURRENT)
-        return "is not read until it is rebuilt for this release; if that fails, correct the rows "
-               "that REINDEX names";
+        return "is not read until it is rebuilt, which waits for open and prepared transactions; "
+               "if that fails, correct the rows that REINDEX names";
 
     const char *own;
     struct err err;
@@ -42,6 +44,7 @@ void index_status_list_problems(struct task *task, struct sql_node *node,
     const struct cat_object *table;
     struct arena arena;
     uint32_t count = 0;
+    bool is_finalized = store_level(node->store) >= RESULTS_LEVEL;
     arena_init(&arena, NULL);
 
     for (uint64_t at = 0; (table = catalog_next_by_trait(catalog, TRAIT_LIBRARY, &at));) {
@@ -49,7 +52,9 @@ void index_status_list_problems(struct task *task, struct sql_node *node,
         for (uint32_t i = 0; database && i < table->relation->n_indexes; i++) {
             const struct cat_index *x = &table->relation->indexes[i];
             enum library_fit fit = library_stamp_fit(x->keys->libraries, &arena);
-            bool is_stale = fit != LIBRARY_FIT_CURRENT || x->keys->results >= RESULTS_AFFECTED;
+            bool was_made_invalid = !x->valid && x->keys->results && is_finalized;
+            bool is_stale = fit != LIBRARY_FIT_CURRENT || x->keys->results >= RESULTS_AFFECTED ||
+                            was_made_invalid;
             if (!is_stale || x->retired || ++count > NAMED_MAX)
                 continue;
             add(arg, arena_printf(&arena, "index %s of database %s %s", x->name, database->name,

@@ -11,9 +11,9 @@
 #include "planner/catalog/older_results.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance_ddl.h"
-#include "server/schema/privilege/role_upgrade.h"
 #include "server/session/session_standby.h"
 #include "server/statement/statement.h"
+#include "server/upgrade/repair/createrole.h"
 #include "server/upgrade/repair/login_syntax.h"
 #include "server/upgrade/results.h"
 #include "server/upgrade/upgrade.h"
@@ -24,13 +24,16 @@ enum {
     START_POLLS_MAX = 1000,
     START_POLL_NS = 10 * 1000 * 1000,
     PAUSE_DOUBLINGS_MAX = 12, /* The longest pause is about an hour. */
+    /* Repeated comparisons pause for a multiple of their duration, plus some seconds. */
+    COMPARISON_PAUSE_FACTOR = 20,
+    COMPARISON_PAUSE_S = 5,
 };
 
 struct pass {
     struct task *task;
     struct sql_node *node;
     struct catalog *catalog;
-    struct intmap *compared; /* The storage IDs of the indexes compared at this cluster version. */
+    struct intmap *compared; /* The storage IDs of the indexes whose comparison still holds. */
     bool is_retry;           /* The pause after unfinished work has ended. */
     bool has_failed;         /* Some work is left. */
 };
@@ -107,13 +110,30 @@ static bool is_first_upgraded(struct sql_node *node)
     return true;
 }
 
+static bool is_mixed(struct sql_node *node)
+{
+    bool has_one = false;
+    for (node_id id = 0; (id = node_set_next(store_nodes(node->store), id));)
+        has_one |=
+            id != store_node_id(node->store) && rpc_version_of(node->rpc, id).level < RPC_LEVEL;
+    return has_one && store_level(node->store) < RPC_LEVEL;
+}
+
 static void compare_table(struct pass *pass, const struct cat_object *table)
 {
     const struct cat_relation *r = table->relation;
     bool is_due = false;
-    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++)
-        is_due |= results_need_comparison(x) && !intmap_get(pass->compared, x->storage);
-    if (!is_due || !is_first_upgraded(pass->node) || task_is_cancelled(pass->task))
+    bool stops_writers = false;
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        if (!results_need_comparison(x))
+            continue;
+        is_due |= !intmap_get(pass->compared, x->storage);
+        stops_writers |= x->keys->results == RESULTS_UNCOMPARED;
+    }
+
+    /* A node that leaves the first comparison to another would start by refusing writes. */
+    bool is_ours = stops_writers || (is_due && is_first_upgraded(pass->node));
+    if (!is_ours || task_is_cancelled(pass->task))
         return;
 
     struct err failure;
@@ -164,7 +184,7 @@ static void drop_temporary_schemas(struct pass *pass)
 
 static int store_admin_options(struct ddl *d, uint32_t oid, struct err *err)
 {
-    return role_upgrade_run(d, err);
+    return createrole_confine_all(d, err);
 }
 
 static void confine_roles(struct pass *pass)
@@ -245,16 +265,17 @@ static bool take_steps(struct task *task, struct sql_node *node, struct intmap *
 struct inputs {
     uint64_t catalog_number;
     uint32_t version;
-    bool is_standby, is_leader;
+    bool is_standby, is_leader, is_first, is_mixed;
 };
 
 static bool update_inputs(struct inputs *known, struct sql_node *node)
 {
-    struct inputs now = {node_catalog_number(node->catalog), store_level(node->store),
-                         sql_node_is_in_recovery(node), store_leads_roster(node->store)};
+    struct inputs now = {
+        node_catalog_number(node->catalog), store_level(node->store), sql_node_is_in_recovery(node),
+        store_leads_roster(node->store),    is_first_upgraded(node),  is_mixed(node)};
     bool has_changed = now.catalog_number != known->catalog_number ||
                        now.version != known->version || now.is_standby != known->is_standby ||
-                       now.is_leader != known->is_leader;
+                       now.is_leader != known->is_leader || now.is_first != known->is_first;
     *known = now;
     return has_changed;
 }
@@ -264,23 +285,35 @@ static void watch(struct task *task, void *arg)
     struct sql_node *node = arg;
     struct inputs known = {0};
     mono_ns retry_at = 0;
+    mono_ns compare_at = 0;
     uint32_t doublings = 0;
     struct intmap compared;
     intmap_init(&compared);
     do {
-        /* The previous release may have added entries until the finalization. */
-        if (known.version != store_level(node->store))
-            intmap_clear(&compared);
+        struct inputs before = known;
+        mono_ns began = env_mono_ns(task->env);
+        bool is_retry = began >= retry_at;
+        bool has_changed = update_inputs(&known, node);
 
-        bool is_retry = env_mono_ns(task->env) >= retry_at;
-        if (!update_inputs(&known, node) && !is_retry)
+        /* The previous release adds entries until its last node is upgraded. */
+        bool compares_again = known.version != before.version ||
+                              (known.is_mixed ? began >= compare_at : before.is_mixed);
+        if (compares_again)
+            intmap_clear(&compared);
+        if (!has_changed && !is_retry && !compares_again)
             continue;
 
-        if (!take_steps(task, node, &compared, is_retry)) {
+        bool has_failed = take_steps(task, node, &compared, is_retry);
+        mono_ns ended = env_mono_ns(task->env);
+        if (compares_again)
+            compare_at =
+                ended + (COMPARISON_PAUSE_S * SECOND) + (COMPARISON_PAUSE_FACTOR * (ended - began));
+
+        if (!has_failed) {
             retry_at = TASK_FOREVER;
             doublings = 0;
         } else if (is_retry || retry_at == TASK_FOREVER) {
-            retry_at = env_mono_ns(task->env) + (SECOND << doublings);
+            retry_at = ended + (SECOND << doublings);
             doublings += doublings < PAUSE_DOUBLINGS_MAX;
         }
     } while (task_park(task, env_mono_ns(task->env) + SECOND) != PARK_CANCELED);

@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/older_results.h"
+#include "server/schema/common/ddl_complete.h"
 #include "server/schema/index_refresh.h"
 #include "server/schema/index_stamp.h"
 #include "server/schema/rows/ddl_verify.h"
@@ -37,14 +39,21 @@ int results_examine_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
         for (uint32_t k = 0; k < index->n_keys; k++)
             is_affected |= revised_in_expression(d, table, index->keys[k].expr);
         index->keys->results = is_affected ? RESULTS_AFFECTED : RESULTS_CURRENT;
+
+        /* An index that appears while the releases are mixed stays writable. It is compared
+         * repeatedly anyway, and a migration must be able to insert after CREATE INDEX. */
+        bool appears_when_mixed = ddl_may_have_older_writers(d, table) && !d->s->node->is_upgrading;
+        if (results_need_comparison(index) && !appears_when_mixed)
+            index->keys->results = RESULTS_UNCOMPARED;
     }
     return ddl_put(d, table, copy, err);
 }
 
 bool results_need_comparison(const struct cat_index *index)
 {
-    return index->valid && index->n_keys && index->keys->results == RESULTS_AFFECTED &&
-           index_stamp_guards_constraint(index);
+    if (!index->valid || !index->n_keys || !index_stamp_guards_constraint(index))
+        return false;
+    return index->keys->results == RESULTS_AFFECTED || index->keys->results == RESULTS_UNCOMPARED;
 }
 
 int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
@@ -58,16 +67,28 @@ int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
         /* An expression that now fails for a stored row has another result too. */
         bool differs = false;
         rc = index_refresh_compare(d, table, &table->relation->indexes[i], &differs, err);
-        if (rc ? !results_failure_is_finding(err) : !differs)
+        if (rc && !results_failure_is_finding(err))
+            break;
+
+        enum older_results results = rc || differs ? RESULTS_OUTDATED : RESULTS_AFFECTED;
+        err_clear(err);
+        if (results == table->relation->indexes[i].keys->results)
             continue;
 
-        err_clear(err);
         struct cat_object *copy = cat_object_copy(table);
-        copy->relation->indexes[i].keys->results = RESULTS_OUTDATED;
+        copy->relation->indexes[i].keys->results = results;
         rc = ddl_put(d, table, copy, err);
         table = catalog_view_object(d->view, table_oid);
     }
     return rc;
+}
+
+static void log_not_valid(struct ddl *d, const struct cat_object *table,
+                          const struct cat_constraint *check)
+{
+    log_event(d->s->node->log, LOG_WARN, "check_not_valid",
+              LOG_TEXT("database", d->po.database_name), LOG_TEXT("table", table->name),
+              LOG_TEXT("constraint", check->name));
 }
 
 /* A partitioned table's check is valid only if it is valid in all partitions. */
@@ -106,10 +127,48 @@ static int verify_checks(struct ddl *d, uint32_t table_oid, struct err *err)
         if (!is_violated)
             continue;
 
-        log_event(d->s->node->log, LOG_WARN, "check_not_valid",
-                  LOG_TEXT("database", d->po.database_name), LOG_TEXT("table", table->name),
-                  LOG_TEXT("constraint", check->name));
+        log_not_valid(d, table, check);
         if (invalidate_check(d, table_oid, arena_strdup(d->arena, check->name), err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int invalidate_domain_check(struct ddl *d, const struct cat_object *table,
+                                   struct domain_rule rule, struct err *err)
+{
+    const struct cat_object *domain = NULL;
+    int rc = ddl_take(d, rule.domain->oid, &domain, err);
+    if (rc || !domain)
+        return rc;
+
+    struct cat_object *copy = cat_object_copy(domain);
+    for (uint32_t i = 0; i < copy->type->n_constraints; i++) {
+        struct cat_constraint *c = &copy->type->constraints[i];
+        if (!c->validated || !c->check_expr || strcmp(c->check_expr, rule.check) != 0)
+            continue;
+        c->validated = false;
+        log_not_valid(d, table, c);
+    }
+    return ddl_put(d, domain, copy, err);
+}
+
+static int verify_domain(struct ddl *d, const struct cat_object *table,
+                         const struct cat_column *column, struct err *err)
+{
+    struct domain_rule rule;
+    for (uint32_t number = 0; ddl_domain_value_rule(d, column, number, &rule);) {
+        /* A check that now fails for a stored value does not accept it either. */
+        bool is_violated = false;
+        int rc = invalid_row_find_for_domain(d, table, column, rule, &is_violated, err);
+        if (rc && !results_failure_is_finding(err))
+            return rc;
+        err_clear(err);
+
+        /* The next check takes the number of one that is no longer valid. */
+        if (!rc && !is_violated)
+            number++;
+        else if (invalidate_domain_check(d, table, rule, err))
             return err->code;
     }
     return 0;
@@ -120,8 +179,7 @@ static bool has_revised_columns_or_bounds(struct ddl *d, const struct cat_object
     bool is_revised = false;
     for (uint32_t i = 0; i < table->relation->n_columns; i++) {
         const struct cat_column *column = &table->relation->columns[i];
-        is_revised |= !column->dropped && (revised_in_domain(d, column) ||
-                                           revised_in_expression(d, table, column->generated_expr));
+        is_revised |= !column->dropped && revised_in_expression(d, table, column->generated_expr);
     }
 
     while ((table = partition_parent(d->view, table))) {
@@ -153,8 +211,12 @@ int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err)
     if (verify_checks(d, table_oid, err))
         return err->code;
 
-    bool is_contradicted = false;
     table = catalog_view_object(d->view, table_oid);
+    for (uint32_t i = 0; i < table->relation->n_columns; i++)
+        if (verify_domain(d, table, &table->relation->columns[i], err))
+            return err->code;
+
+    bool is_contradicted = false;
     if (has_revised_columns_or_bounds(d, table) &&
         invalid_row_find(d, table, &is_contradicted, err))
         return err->code;

@@ -99,38 +99,30 @@ static bool may_have_other_choices(const struct ddl *d)
     return false;
 }
 
-bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text)
+static bool search_text(struct ddl *d, const struct cat_object *table, const char *text,
+                        bool inlines)
 {
-    if (!text)
-        return false;
-
     struct binder b;
     struct expr *e = NULL;
     struct err ignored;
     bind_init(&b, &d->po, d->arena);
-    if (may_have_other_choices(d) || has_citext(d))
+    if (!inlines)
         b.inline_call = NULL;
     if (bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored))
         return true;
 
     struct search s = {.arena = d->arena, .has_locale = b.has_locale};
     expr_walk(e, search_node, &s);
-    return s.is_found || may_call_citext(d, text);
+    return s.is_found;
 }
 
-bool revised_in_domain(struct ddl *d, const struct cat_column *column)
+bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text)
 {
-    bool has_check = false;
-    const struct cat_object *domain = NULL;
-    for (uint32_t oid = column->domain_oid; (domain = catalog_domain(d->view, oid));
-         oid = domain->type->base.domain_oid) {
-        for (uint32_t i = 0; i < domain->type->n_constraints; i++) {
-            const struct cat_constraint *c = &domain->type->constraints[i];
-            /* A cast would also fail for the values that NOT VALID has let stay. */
-            if (c->check_expr && !c->validated)
-                return false;
-            has_check |= c->check_expr != NULL;
-        }
-    }
-    return has_check;
+    if (!text)
+        return false;
+
+    /* Most expressions end here, without a walk over the catalog. */
+    if (!search_text(d, table, text, false))
+        return may_call_citext(d, text);
+    return search_text(d, table, text, true) || has_citext(d) || may_have_other_choices(d);
 }

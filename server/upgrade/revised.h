@@ -15,7 +15,5 @@
 
 /* `text` is an expression of `table`, or NULL. */
 bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text);
-/* Returns whether the column has a domain with checks that all its values must pass. */
-bool revised_in_domain(struct ddl *d, const struct cat_column *column);
 
 #endif

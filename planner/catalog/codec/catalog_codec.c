@@ -167,13 +167,8 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     out->primary = x->primary;
     out->unique = x->unique;
     out->nulls_not_distinct = x->nulls_not_distinct;
-    /* The index of a constraint must stay valid for ON CONFLICT. */
-    out->is_hidden = x->valid && x->n_keys && library_stamp_is_stale(x->keys->libraries) &&
-                     !x->unique && !x->keys->oper;
     out->results_version = older_results_encode_index(x);
-    bool has_older_results = older_results_hide_index(out->results_version);
-    out->valid = x->valid && !out->is_hidden && !has_older_results;
-    out->is_hidden &= !has_older_results;
+    out->valid = x->valid && !older_results_hide_index(out->results_version);
     out->retired = x->retired && !x->valid;
     out->clustered = x->clustered;
     out->identifies = x->identifies;

@@ -92,18 +92,25 @@ static int put_violation(struct ddl *d, const char *condition, uint32_t table_oi
     return rc;
 }
 
+static int put_domain_violation(struct ddl *d, struct domain_rule rule, const struct cat_column *c,
+                                struct buf *out, struct err *err)
+{
+    const char *sql = NULL;
+    if (ddl_domain_value_query(d, rule, NULL, c, &sql, err))
+        return err->code;
+    buf_printf(out, " OR EXISTS (%s)", sql);
+    return 0;
+}
+
 static int put_column_violations(struct ddl *d, const struct cat_object *table,
                                  const struct cat_column *c, struct buf *out, struct err *err)
 {
+    struct domain_rule rule;
+    for (uint32_t i = 0; has_text(c) && ddl_domain_value_rule(d, c, i, &rule); i++)
+        if (put_domain_violation(d, rule, c, out, err))
+            return err->code;
+
     const char *name = ast_print_name(d->arena, c->name);
-    bool may_have_changed = has_text(c) || (!c->dropped && table->relation->results);
-    if (c->domain_oid && may_have_changed) { /* The cast fails for a value outside the domain. */
-        buf_printf(out, " OR (%s::", name);
-        put_type(c->type_oid, c->typmod, out);
-        buf_put_text(out, "::");
-        type_format(c->domain_oid, -1, out);
-        buf_printf(out, " IS NULL AND %s IS NOT NULL)", name);
-    }
     if (!c->generated_expr || c->is_virtual)
         return 0;
     buf_printf(out, " OR %s::pg_catalog.text IS DISTINCT FROM (", name);
@@ -155,7 +162,23 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
     return rc;
 }
 
-static int find_as_writer(struct ddl *d, const struct cat_object *table, const char *check,
+/* One check of the table, or of a column's domain. It is all that a row must satisfy if empty. */
+struct condition {
+    struct domain_rule rule;
+    const struct cat_column *column;
+};
+
+static int put_condition(struct ddl *d, const struct cat_object *table, struct condition c,
+                         struct buf *out, struct err *err)
+{
+    if (c.column)
+        return put_domain_violation(d, c.rule, c.column, out, err);
+    if (c.rule.check)
+        return put_violation(d, c.rule.check, table->oid, out, err);
+    return put_violations(d, table, out, err);
+}
+
+static int find_as_writer(struct ddl *d, const struct cat_object *table, struct condition condition,
                           bool *is_found, struct err *err)
 {
     struct buf violations = {0};
@@ -164,8 +187,7 @@ static int find_as_writer(struct ddl *d, const struct cat_object *table, const c
     writer_settings_init(&settings, d, table, 0);
     int rc = writer_settings_enter(&settings, d, 0, err);
     if (!rc)
-        rc = check ? put_violation(d, check, table->oid, &violations, err)
-                   : put_violations(d, table, &violations, err);
+        rc = put_condition(d, table, condition, &violations, err);
     if (!rc && violations.len)
         rc = run_query(d, table, buf_text(&violations), is_found, err);
     buf_done(&violations);
@@ -174,11 +196,19 @@ static int find_as_writer(struct ddl *d, const struct cat_object *table, const c
 
 int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found, struct err *err)
 {
-    return find_as_writer(d, table, NULL, is_found, err);
+    return find_as_writer(d, table, (struct condition){0}, is_found, err);
 }
 
 int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,
                                const struct cat_constraint *check, bool *is_found, struct err *err)
 {
-    return find_as_writer(d, table, check->check_expr, is_found, err);
+    return find_as_writer(d, table, (struct condition){.rule.check = check->check_expr}, is_found,
+                          err);
+}
+
+int invalid_row_find_for_domain(struct ddl *d, const struct cat_object *table,
+                                const struct cat_column *column, struct domain_rule rule,
+                                bool *is_found, struct err *err)
+{
+    return find_as_writer(d, table, (struct condition){rule, column}, is_found, err);
 }

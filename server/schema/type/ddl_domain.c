@@ -10,6 +10,7 @@
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/relation_part.h"
+#include "server/schema/common/ddl_domain_value.h"
 #include "server/schema/type/ddl_type.h"
 #include "types/stored/stored_name.h"
 
@@ -233,20 +234,6 @@ struct new_constraint {
     bool validates;    /* Whether existing values must be checked too. */
 };
 
-/* Returns the SQL for a column's value, with the collation that it has in the domain's checks. */
-static const char *print_value(struct ddl *d, const struct cat_object *domain,
-                               const struct cat_column *c)
-{
-    const char *name = ast_print_name(d->arena, c->name);
-    const struct type_info *type = type_info(c->type_oid);
-    if (!type || !type->collation)
-        return name;
-
-    uint32_t collation = bind_domain_value_collation(d->view, domain);
-    return arena_printf(d->arena, "%s COLLATE %s", name,
-                        stored_name_quoted(d->arena, collation ? collation : type->collation));
-}
-
 static int validate_column(struct ddl *d, const struct new_constraint *new_constraint,
                            const struct cat_object *table, const struct cat_column *c,
                            struct err *err)
@@ -254,18 +241,11 @@ static int validate_column(struct ddl *d, const struct new_constraint *new_const
     if (table->relation->is_foreign)
         return 0;
     bool any = false;
-    const char *value = ast_print_name(d->arena, stored_name_value);
-    struct ast_node *check = NULL;
-    if (new_constraint->check &&
-        bound_read_again(d->view, new_constraint->check, true, d->arena, &check, err))
+    const char *sql = NULL;
+    struct domain_rule rule = {new_constraint->domain, new_constraint->check};
+    if (ddl_domain_value_query(d, rule, table, c, &sql, err))
         return err->code;
-    const char *fails = check ? arena_printf(d->arena, "NOT (%s)", ast_print(d->arena, check))
-                              : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
-    const char *sql =
-        arena_printf(d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY %s) v WHERE %s LIMIT 1",
-                     print_value(d, new_constraint->domain, c), value,
-                     stored_name_quoted(d->arena, table->oid), fails);
-    int rc = ddl_find_any_row(d, sql, &any, err);
+    int rc = ddl_find_any_row(d, arena_printf(d->arena, "%s LIMIT 1", sql), &any, err);
     if (rc || !any)
         return rc;
     err_set(err, new_constraint->check ? ERR_CHECK_VIOLATION : ERR_NOT_NULL_VIOLATION,

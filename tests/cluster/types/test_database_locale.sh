@@ -124,7 +124,7 @@ ends 0 ': 2 rows' restore "$DIR/backup" --database plain --complete --table fits
 check 'a key that gains sort keys' a "$(DB=plain q "SELECT k FROM fits WHERE k < 'B'")"
 for table in checked typed computed listed ranged; do
     check "$table is invalid under the locale" '1 t' "$(status restore "$DIR/backup" --database plain --complete --table $table 2>&1 |
-        grep -c 'another locale\|"early_check"') $(DB=plain q "SELECT to_regclass('$table') IS NULL")"
+        grep -c 'another locale') $(DB=plain q "SELECT to_regclass('$table') IS NULL")"
 done
 ends 0 'restored' restore "$DIR/backup" --database plain --table checked --as checked_rows
 ends 5 '  - the constraint of index "sole_expr_idx"' restore "$DIR/backup" --database plain --table sole

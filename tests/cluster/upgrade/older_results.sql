@@ -32,6 +32,15 @@ CREATE FUNCTION scaled(a int, factor numeric DEFAULT 0.1 ^ 20) RETURNS numeric I
 CREATE FUNCTION tiny(a int) RETURNS numeric IMMUTABLE LANGUAGE sql AS 'SELECT public.scaled(a)';
 CREATE INDEX period_tiny ON period (tiny(id));
 CREATE INDEX period_name ON period (upper((note || 'é')::name));
+CREATE FUNCTION shifted(a int) RETURNS numeric IMMUTABLE LANGUAGE sql RETURN to_number(a::text, '99999V99999999999999999999');
+CREATE INDEX period_number ON period (shifted(id));
+
+-- The value violates the first check, makes the second fail, and passes the third.
+CREATE DOMAIN lapse AS interval CONSTRAINT is_ahead CHECK (extract(quarter FROM VALUE) >= 0)
+    CONSTRAINT is_divisor CHECK (1 / (extract(quarter FROM VALUE) + 2) < 9) CONSTRAINT is_short CHECK (VALUE < '9 years');
+CREATE TABLE delay (lapses lapse[]);
+INSERT INTO delay VALUES ('{1 month, -5 months}');
+ALTER DOMAIN lapse ADD CONSTRAINT is_exempt CHECK (VALUE IS NULL) NOT VALID;
 
 -- The first unique index has an outdated key, and the second has none.
 CREATE TABLE slot (length interval);

@@ -25,6 +25,10 @@ check "a database's stored role does not narrow the check" "$(check_owned "$old"
 sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text) WITH (tablets = 6)' \
     -c 'INSERT INTO kept SELECT i, 0, repeat(md5(i::text), 8) FROM generate_series(1, 5000) i' || exit 1
 sql "$(node_url 1)" -f "$(dirname "$0")/older_results.sql" || exit 1
+sql "$(node_url 1)" -c 'CREATE TABLE seat (length interval)' \
+    -c 'CREATE UNIQUE INDEX seat_quarter ON seat (extract(quarter FROM length))' || exit 1
+search="FROM period WHERE extract(quarter FROM length) = extract(quarter FROM interval '-5 months') AND length = '-5 months'"
+check 'the old release searches through the index' 1 "$(q "EXPLAIN SELECT count(*) $search" | grep -c period_quarter)"
 make_tables
 WRITERS=3 start_load
 start_workloads
@@ -54,13 +58,36 @@ switch_to() { # BUILD_DIR NODE
     sql_across_elections "$(node_url "$2")" -c "INSERT INTO period VALUES (-$changes, '-5 months')"
     for through in 1 2 3; do
         check "an index with older results on node $through" t "$(sql_across_elections "$(node_url $through)" \
-            -c "SELECT count(*) = (SELECT count(*) FROM period WHERE length = '-5 months')
-                FROM period WHERE extract(quarter FROM length) = extract(quarter FROM interval '-5 months') AND length = '-5 months'")"
+            -c "SELECT count(*) = (SELECT count(*) FROM period WHERE length = '-5 months') $search")"
     done
     await_progress
 }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
+}
+# Node 1 is upgraded, and node 2 stores a row under the key that another value has on node 1.
+check_mixed_keys() {
+    check 'the affected indexes' 'period_name period_number period_quarter period_tiny' \
+        "$(q 'SELECT cairn_status()' | grep -oP 'index \Kperiod_[a-z]*(?= of database)' | sort -u | xargs)"
+
+    # The lock keeps the comparison from finding the key first.
+    conflict="INSERT INTO seat VALUES ('1 month') ON CONFLICT (extract(quarter FROM length))"
+    check 'ON CONFLICT notices the key of another row, and that of a deleted one' 3 "$(
+        psql -XAtq -v ON_ERROR_ROLLBACK=on "$(node_url 1)" 2>&1 <<SQL | grep -c 'a row that has another one now'
+BEGIN;
+LOCK seat IN SHARE UPDATE EXCLUSIVE MODE;
+\! psql -Xq "$(node_url 2)" -c "INSERT INTO seat VALUES ('-1 month')"
+$conflict DO NOTHING;
+$conflict DO UPDATE SET length = NULL;
+DELETE FROM seat;
+$conflict DO UPDATE SET length = NULL;
+ROLLBACK;
+SQL
+    )"
+    is_refused() { q "BEGIN; INSERT INTO seat VALUES ('-1 month'); ROLLBACK" | grep 'until it is rebuilt'; }
+    eventually is_refused
+
+    check 'the old release changes a table with an affected index' '' "$(q 'ALTER TABLE code ADD b int' 2)"
 }
 
 for round in $(seq "${ROUNDS:-1}"); do
@@ -69,6 +96,7 @@ for round in $(seq "${ROUNDS:-1}"); do
         # mixed.
         check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
+        [ "$round $n" != '1 1' ] || [ "$new_level" = "$old_level" ] || check_mixed_keys
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
@@ -83,6 +111,7 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
+eventually sql "$(node_url 1)" -c 'INSERT INTO code VALUES (1) ON CONFLICT (doubled(a)) DO NOTHING'
 await_progress
 
 if [ "$new_level" -gt "$old_level" ]; then

@@ -77,8 +77,11 @@ kill_repeatedly "$@"
 start_with "$new" "$@"
 eventually sql "$(node_url 1)" -c 'INSERT INTO tally VALUES (2, 0) ON CONFLICT DO NOTHING'
 if [ "$old_level" -lt 15 ]; then
+    count_refusals() { for n in $nodes; do cat "$(node_store "$n").log"; done | grep -ac "node $last runs a version of Cairn that is too old"; }
+    refusals=$(count_refusals)
+    has_refused() { [ "$(count_refusals)" -gt "$refusals" ]; }
     start_with "$old" "$last"
-    sleep 2 # A node that was admitted would serve by then.
+    eventually has_refused
     check 'an old node that returns serves nothing' 1 \
         "$(PGCONNECT_TIMEOUT=3 timeout 3 psql -XAt "$(node_url "$last")" -c 'TABLE tally' >/dev/null 2>&1 || echo 1)"
     has_ended "$last" || kill_node "$last"
@@ -100,11 +103,12 @@ kill_repeatedly $nodes && start_with "$new" $nodes
 for n in $nodes; do eventually sql "$(node_url "$n")" -c 'SELECT count(*) FROM period'; done
 check_answers 'after the finalization'
 
-reported() { q 'SELECT cairn_status()' | grep -oE '(index|table) (code|pair|period|season|slot|term)[a-z_]*' | sort -u | xargs; }
+reported() { q 'SELECT cairn_status()' | grep -oE '(index|table) (code|delay|pair|period|season|slot|term)[a-z_]*' | sort -u | xargs; }
 is_migrated() {
     reported
     [ "$(reported)" = 'index pair_lo table season_zero table term' ] &&
-        [ "$(q "SELECT conname FROM pg_constraint WHERE NOT convalidated")" = is_ordered ]
+        [ "$(q "SELECT conname FROM pg_constraint WHERE NOT convalidated ORDER BY 1" | xargs)" = \
+            'is_ahead is_divisor is_exempt is_ordered' ]
 }
 eventually is_migrated
 check 'both indexes are read' '1 1' \
