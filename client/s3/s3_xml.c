@@ -47,6 +47,14 @@ const xmlNode *s3_xml_find(const xmlNode *root, const xmlNode *previous, const c
     return find_element(previous ? previous->next : root, name);
 }
 
+/* The text may be printed. */
+static void replace_controls(char *text)
+{
+    for (char *c = text; *c; c++)
+        if ((unsigned char)*c < ' ')
+            *c = ' ';
+}
+
 bool s3_xml_text(const xmlNode *parent, const char *name, char *out, size_t size)
 {
     const xmlNode *element = parent ? find_element(parent->children, name) : NULL;
@@ -54,11 +62,7 @@ bool s3_xml_text(const xmlNode *parent, const char *name, char *out, size_t size
     bool fits = text && strlen(text) < size;
     snprintf(out, size, "%s", fits ? text : "");
     xmlFree(text);
-
-    /* Replace control characters, because the text may be printed. */
-    for (char *c = out; *c; c++)
-        if ((unsigned char)*c < ' ')
-            *c = ' ';
+    replace_controls(out);
     return fits;
 }
 
@@ -76,10 +80,11 @@ bool s3_xml_key(const xmlNode *entry, const char *name, bool is_encoded, char *o
 
     /* A key has at most 1,024 bytes. A plus sign stands for a space. */
     char text[(3 * 1024) + 1];
-    bool fits = s3_xml_text(entry, name, text, sizeof text);
+    bool fits = s3_xml_text(entry, name, text, sizeof text) && !strstr(text, "%00");
     for (char *plus = text; (plus = strchr(plus, '+'));)
         *plus = ' ';
     xmlURIUnescapeString(text, 0, text);
+    replace_controls(text);
 
     fits &= strlen(text) < size;
     snprintf(out, size, "%s", fits ? text : "");

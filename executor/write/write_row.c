@@ -553,29 +553,33 @@ int target_fetch(struct target *t, uint32_t index, const struct bytes_view *inde
     buf_done(&bytes);
     return rc;
 }
-/* Sets *fits to whether the entry with this key, if there is one, leads to a row that has the
- * key. */
+/* Sets *fits unless the index has this entry, and the latest version of its row has another. */
 static int compare_entry(struct target *t, uint32_t index, const struct bytes_view *entry,
                          bool *fits, struct err *err)
 {
-    struct batch *row = NULL;
-    struct bytes_view row_key;
-    if (target_fetch(t, index, entry, 0, &row, &row_key, err))
-        return err->code;
-
-    if (!row) {
-        struct buf key = {0};
-        bool has_entry = false;
-        int rc = follow_index(t, index, entry, &key, &has_entry, err);
-        buf_done(&key);
-        *fits = !has_entry;
-        return rc;
+    const struct kv_schema *table = t->indexes[0].schema;
+    struct buf key = {0};
+    struct kv_read read;
+    struct batch *found = NULL;
+    bool has_entry = false;
+    int rc = follow_index(t, index, entry, &key, &has_entry, err);
+    if (!rc && has_entry &&
+        !(rc = kv_read_latest(t->x->env.task, t->x->env.txn, &table, 1, &read, err))) {
+        struct bytes_view row_key = view_of(key.data, (uint32_t)key.len);
+        rc = scan_one(t, table, &read, &row_key, target_ids(t), t->n_row, &found, err);
     }
+    buf_done(&key);
 
-    struct bytes_view current;
-    int rc = target_keys(t, index, row, NULL, &current, row->arena, err);
-    *fits = !rc && view_equal(&current, entry);
-    batch_destroy(row);
+    *fits = !has_entry;
+    if (!rc && found) {
+        struct batch *row = batch_slice(t->x, found, 0, 1);
+        struct bytes_view current;
+        row->n_cols = t->n_row;
+        rc = target_keys(t, index, row, NULL, &current, row->arena, err);
+        *fits = !rc && view_equal(&current, entry);
+        batch_destroy(row);
+    }
+    batch_destroy(found);
     return rc;
 }
 

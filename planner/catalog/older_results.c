@@ -56,18 +56,21 @@ bool older_results_hide_index(uint32_t stored)
     return older_results_decode(stored) >= RESULTS_AFFECTED;
 }
 
+int older_results_refuse_uncompared(const struct cat_index *index, struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "index \"%s\" cannot enforce its constraint until it is verified", index->name);
+    err_detail(err, "The upgrade has not yet compared its keys with the rows of the table.");
+    return err_hint(err, "Try again later. The comparison waits for schema changes of the table.");
+}
+
 int older_results_check_writable(const struct cat_relation *table, struct err *err)
 {
     for (const struct cat_index *x = table->indexes; x < table->indexes + table->n_indexes; x++) {
         if (!x->valid || !x->n_keys || x->keys->results < RESULTS_UNCOMPARED)
             continue;
-
-        if (x->keys->results == RESULTS_UNCOMPARED) {
-            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                    "index \"%s\" cannot enforce its constraint until it is verified", x->name);
-            err_detail(err, "The upgrade is comparing its keys with the rows of the table.");
-            return err_hint(err, "Try again when \"cairnctl status\" no longer names the index.");
-        }
+        if (x->keys->results == RESULTS_UNCOMPARED)
+            return older_results_refuse_uncompared(x, err);
 
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "index \"%s\" cannot enforce its constraint until it is rebuilt", x->name);

@@ -21,6 +21,12 @@ enum older_results : uint8_t {
     RESULTS_OUTDATED,
 };
 
+/* Returns whether other keys would break a constraint, and not only searches. */
+static inline bool index_guards_constraint(const struct cat_index *index)
+{
+    return index->unique || index->keys->oper;
+}
+
 /* These return false if nothing is computed, so that the descriptor needs no version. */
 bool older_results_apply_to_index(const struct cat_index *index);
 bool older_results_apply_to_rows(const struct cat_relation *table);
@@ -34,5 +40,7 @@ bool older_results_hide_index(uint32_t stored);
 /* Fails with object_not_in_prerequisite_state (55000) if an index might misjudge the
  * conflicts of a new row. */
 MUST_CHECK int older_results_check_writable(const struct cat_relation *table, struct err *err);
+/* Fails in that way for an index that awaits its first comparison. */
+MUST_CHECK int older_results_refuse_uncompared(const struct cat_index *index, struct err *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include "server/query/constraint/foreign.h"
 #include "server/query/constraint/foreign_period.h"
 #include "server/query/portal/portal.h"
+#include "server/schema/rows/invalid_row.h"
 #include "server/session/run_as_owner.h"
 #include "server/upgrade/repair/array_type.h"
 #include "types/type/extension.h"
@@ -285,14 +286,32 @@ static int check_generated_column(struct check *c, const struct cat_column *colu
     return 0;
 }
 
+/* Only the user knows the right values, so there is no repair to print. */
+static int check_domain_column(struct check *c, const struct cat_column *column, struct err *err)
+{
+    struct domain_rule rule;
+    for (uint32_t i = 0; ddl_domain_value_rule(&c->d, column, i, &rule); i++) {
+        bool is_violated = false;
+        if (invalid_row_find_for_domain(&c->d, c->table, column, rule, &is_violated, err))
+            return err->code;
+        if (is_violated)
+            return err_set(err, ERR_CHECK_VIOLATION,
+                           "a value violates a check of domain %s, which becomes NOT VALID when "
+                           "the upgrade is finalized",
+                           check_quote(c, rule.domain->name));
+    }
+    return 0;
+}
+
 /* These values are computed again only after an upgrade, because a user may have replaced a
  * function on purpose. */
 static int check_older_results(struct check *c, const struct cat_column *column, struct err *err)
 {
-    bool is_stored = column->generated_expr && !column->is_virtual && !column->dropped;
-    if (!is_stored || c->table->relation->results == RESULTS_CURRENT)
+    if (column->dropped || c->table->relation->results == RESULTS_CURRENT)
         return 0;
-    return check_generated_column(c, column, err);
+    if (column->generated_expr && !column->is_virtual)
+        return check_generated_column(c, column, err);
+    return check_domain_column(c, column, err);
 }
 
 static const char *make_array_repair(struct check *c, const struct cat_column *column,

@@ -14,7 +14,6 @@
 #include "planner/catalog/older_results.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance.h"
-#include "server/schema/index_stamp.h"
 #include "server/session/session_standby.h"
 #include "server/statement/statement.h"
 #include "storage/tablet/store.h"
@@ -143,10 +142,9 @@ static void attempt(struct pass *pass, const struct cat_object *table, const str
 static void visit_index(struct pass *pass, const struct cat_object *table,
                         const struct cat_index *x)
 {
-    /* Release 0.15 turns an affected index into an invalid one when it changes the table. */
-    bool guards = index_stamp_guards_constraint(x);
-    bool has_failed_build = !x->valid && x->keys->results == RESULTS_CURRENT;
-    if (x->retired || (guards && has_failed_build))
+    /* An index whose build has failed stays invalid. Only a stale stamp can have hidden one. */
+    bool guards = index_guards_constraint(x);
+    if (x->retired || (!x->valid && (guards || !x->keys->libraries)))
         return;
     enum library_fit fit = index_library_fit(x, &pass->arena);
     if (fit == LIBRARY_FIT_CURRENT)
@@ -159,7 +157,7 @@ static void visit_index(struct pass *pass, const struct cat_object *table,
         return;
 
     /* The comparison may take longer than the statement of any writer is allowed to. */
-    if (guards && x->valid && fit == LIBRARY_FIT_UNTRIED)
+    if (guards && fit == LIBRARY_FIT_UNTRIED)
         attempt(pass, table, x, false);
 
     /* A rebuild is in vain while release 0.15 may add entries with its own results. */

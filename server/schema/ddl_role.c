@@ -3,8 +3,8 @@
 
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/privilege/role_grant.h"
+#include "server/schema/privilege/role_upgrade.h"
 #include "server/security/login.h"
-#include "server/upgrade/repair/createrole.h"
 
 /* ---- attributes ---- */
 
@@ -83,7 +83,7 @@ static int set_attributes(struct ddl *d, struct cat_object *obj, const struct as
     }
 
     struct cat_role *r = obj->role;
-    r->is_confined = r->create_role && !was_unconfined && createrole_may_confine(d->s->node);
+    r->is_confined = r->create_role && !was_unconfined && role_upgrade_is_possible(d->s->node);
     return 0;
 }
 
@@ -113,7 +113,7 @@ static int check_creation(struct ddl *d, const struct cat_role *role, struct err
 
 int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt, struct err *err)
 {
-    if (createrole_confine_all(d, err))
+    if (role_upgrade_run(d, err))
         return err->code;
 
     struct cat_object *obj = cat_object_create(CLASS_ROLE, 0, 0, stmt->name);
@@ -156,7 +156,7 @@ static int check_alteration(struct ddl *d, const struct cat_object *old,
 int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct err *err)
 {
     uint32_t oid;
-    if (createrole_confine_all(d, err) || ddl_role(d, stmt->role, &oid, err))
+    if (role_upgrade_run(d, err) || ddl_role(d, stmt->role, &oid, err))
         return err->code;
     /* Look up the role before waiting for the lock. If another transaction renames it meanwhile,
      * ddl_put restarts the statement. */
@@ -213,7 +213,7 @@ static int drop_role(struct ddl *d, const struct cat_object *role, struct err *e
 
 int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err)
 {
-    if (createrole_confine_all(d, err))
+    if (role_upgrade_run(d, err))
         return err->code;
 
     int rc = session_require(d->s, ddl_may_create_roles(d), err, "permission denied to drop role");

@@ -2,6 +2,7 @@
 #include "server/schema/index_stamp.h"
 
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/older_results.h"
 #include "server/query/portal/savepoint.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/ddl_rewrite.h"
@@ -55,7 +56,7 @@ static int choose_first_note(struct ddl *d, const struct stamped *x, enum librar
     /* Two versions that agree on all stored rows can still give a later row different keys. Only
      * an upgrade takes that risk, because the data files of the previous release are unknown. */
     bool lacks_only_data = library_stamp_lacks_only_data(x->stamp, d->arena);
-    bool is_required = index_stamp_guards_constraint(x->index);
+    bool is_required = index_guards_constraint(x->index);
     bool has_other_writers =
         !lacks_only_data || library_stamp_has_note(x->stamp, LIBRARY_ADMITTED, NULL);
     if (is_required && has_other_writers) {

@@ -5,12 +5,6 @@
 
 #include "server/schema/common/ddl_int.h"
 
-/* Returns whether other keys would break a constraint, and not only searches. */
-static inline bool index_stamp_guards_constraint(const struct cat_index *index)
-{
-    return index->unique || index->keys->oper;
-}
-
 /* Takes STAMP_ADMIT_TABLE for REFRESH CONCURRENTLY, whose inner statement cannot change the
  * catalog. It does nothing for any other statement. */
 MUST_CHECK int index_stamp_prepare_refresh(struct ddl *d, const struct ast_node *stmt,

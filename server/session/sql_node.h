@@ -32,7 +32,10 @@ struct sql_node {
     struct node_catalog *catalog;
     struct object_node *locks; /* server/lock */
     struct ddl_node *ddl;      /* server/schema/common/ddl_node.c */
-    bool is_upgrading;         /* Steps of upgrade/catalog.c must precede the sessions. Core 0's. */
+    /* The progress of upgrade/catalog.c. The first two belong to core 0. */
+    bool is_upgrading; /* Some steps must still precede the sessions. */
+    uint64_t upgraded_count;
+    _Atomic bool has_examined_indexes;
     _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
     struct notify_node *notify;              /* server/notify */
     struct login_node *login;                /* server/security; NULL: --insecure */

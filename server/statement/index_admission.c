@@ -1,5 +1,6 @@
 /* index_admission.c: takes the steps of ddl_stamp_run beside a writer's transaction, or in it. */
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/older_results.h"
 #include "server/catalog/session_catalog.h"
 #include "server/job/job.h"
 #include "server/lock/object_lock.h"
@@ -7,6 +8,7 @@
 #include "server/query/portal/retry_point.h"
 #include "server/schema/common/ddl.h"
 #include "server/statement/statement.h"
+#include "server/upgrade/repair/revised.h"
 #include "types/func/library_version.h"
 
 /* Deadlock detection does not know that a writer waits for the other session, so that session must
@@ -130,10 +132,36 @@ static bool is_busy(int rc)
            rc == ERR_SERIALIZATION_FAILURE;
 }
 
+/* A node can serve before the upgrade has reached a table, whose writers then decide for
+ * themselves. */
+static int check_unexamined(struct task *task, struct session *s, const struct cat_object *table,
+                            struct err *err)
+{
+    if (s->node->has_examined_indexes || !table || !table->relation)
+        return 0;
+
+    struct planner_options options;
+    struct session_host host;
+    session_host_init(&host, s, &s->view, 0);
+    session_planner_options(s, &host.host.env, NULL, 0, &options);
+
+    for (uint32_t i = 0; i < table->relation->n_indexes; i++) {
+        const struct cat_index *x = &table->relation->indexes[i];
+        bool is_in_doubt =
+            x->valid && x->keys->results == RESULTS_UNEXAMINED && index_guards_constraint(x);
+        if (is_in_doubt && revised_in_index(task, &options, table, x))
+            return older_results_refuse_uncompared(x, err);
+    }
+    return 0;
+}
+
 static int admit_table(struct task *task, struct session *s, uint32_t table_oid,
                        struct arena *arena, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(&s->view, table_oid);
+    if (check_unexamined(task, s, table, err))
+        return err->code;
+
     const struct cat_index *x = find_barred(table, arena);
     if (!x)
         return 0;

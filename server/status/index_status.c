@@ -44,7 +44,6 @@ void index_status_list_problems(struct task *task, struct sql_node *node,
     const struct cat_object *table;
     struct arena arena;
     uint32_t count = 0;
-    bool is_finalized = store_level(node->store) >= RESULTS_LEVEL;
     arena_init(&arena, NULL);
 
     for (uint64_t at = 0; (table = catalog_next_by_trait(catalog, TRAIT_LIBRARY, &at));) {
@@ -52,9 +51,7 @@ void index_status_list_problems(struct task *task, struct sql_node *node,
         for (uint32_t i = 0; database && i < table->relation->n_indexes; i++) {
             const struct cat_index *x = &table->relation->indexes[i];
             enum library_fit fit = library_stamp_fit(x->keys->libraries, &arena);
-            bool was_made_invalid = !x->valid && x->keys->results && is_finalized;
-            bool is_stale = fit != LIBRARY_FIT_CURRENT || x->keys->results >= RESULTS_AFFECTED ||
-                            was_made_invalid;
+            bool is_stale = fit != LIBRARY_FIT_CURRENT || x->keys->results >= RESULTS_AFFECTED;
             if (!is_stale || x->retired || ++count > NAMED_MAX)
                 continue;
             add(arg, arena_printf(&arena, "index %s of database %s %s", x->name, database->name,

@@ -11,9 +11,9 @@
 #include "planner/catalog/older_results.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance_ddl.h"
+#include "server/schema/privilege/role_upgrade.h"
 #include "server/session/session_standby.h"
 #include "server/statement/statement.h"
-#include "server/upgrade/repair/createrole.h"
 #include "server/upgrade/repair/login_syntax.h"
 #include "server/upgrade/results.h"
 #include "server/upgrade/upgrade.h"
@@ -47,12 +47,16 @@ static void note_failure(struct pass *pass, const char *step, const char *object
                   LOG_TEXT("object", object), LOG_ERR(failure));
 }
 
-static void change(struct pass *pass, const char *step, const struct cat_object *object,
+static bool change(struct pass *pass, const char *step, const struct cat_object *object,
                    maintenance_ddl_fn *fn)
 {
     struct err failure;
-    if (!maintenance_ddl_run(pass->task, pass->node, object, fn, &failure))
+    if (!maintenance_ddl_run(pass->task, pass->node, object, fn, &failure)) {
         note_failure(pass, step, object->name, &failure);
+        return false;
+    }
+    pass->node->upgraded_count++;
+    return true;
 }
 
 /* ---- the steps ---- */
@@ -96,6 +100,8 @@ static void examine_indexes(struct pass *pass)
             change(pass, "indexes", table, results_examine_indexes);
         task_tick(pass->task, 1 + table->relation->n_indexes);
     }
+    if (!pass->has_failed)
+        pass->node->has_examined_indexes = true;
 }
 
 /* The leader may still run the previous release, so the first upgraded node does such work. */
@@ -133,14 +139,10 @@ static void compare_table(struct pass *pass, const struct cat_object *table)
 
     /* A node that leaves the first comparison to another would start by refusing writes. */
     bool is_ours = stops_writers || (is_due && is_first_upgraded(pass->node));
-    if (!is_ours || task_is_cancelled(pass->task))
+    if (!is_ours || task_is_cancelled(pass->task) ||
+        !change(pass, "constraints", table, results_compare_indexes))
         return;
 
-    struct err failure;
-    if (!maintenance_ddl_run(pass->task, pass->node, table, results_compare_indexes, &failure)) {
-        note_failure(pass, "constraints", table->name, &failure);
-        return;
-    }
     for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++)
         if (results_need_comparison(x))
             intmap_put(pass->compared, x->storage, pass->compared);
@@ -184,7 +186,7 @@ static void drop_temporary_schemas(struct pass *pass)
 
 static int store_admin_options(struct ddl *d, uint32_t oid, struct err *err)
 {
-    return createrole_confine_all(d, err);
+    return role_upgrade_run(d, err);
 }
 
 static void confine_roles(struct pass *pass)
@@ -326,11 +328,15 @@ struct task *upgrade_catalog_start(struct task *task, struct sql_node *node)
     struct task *fiber =
         task_spawn_joinable(task_core(task), TASK_BACKGROUND, "upgrade_catalog", watch, node);
 
-    /* A lock or a lost group must not keep the node from serving. */
+    /* The node waits only while the steps finish tables. A lock, a lost group or the scan of one
+     * large table must not keep it from serving the others. */
     struct err canceled;
     task_yield(task);
-    for (uint32_t i = 0; node->is_upgrading && i < START_POLLS_MAX; i++)
+    for (uint32_t idle_polls = 0; node->is_upgrading && idle_polls < START_POLLS_MAX;) {
+        uint64_t count = node->upgraded_count;
         if (task_sleep(task, START_POLL_NS, &canceled))
             break;
+        idle_polls = node->upgraded_count == count ? idle_polls + 1 : 0;
+    }
     return fiber;
 }

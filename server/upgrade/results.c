@@ -8,10 +8,9 @@
 #include "planner/catalog/older_results.h"
 #include "server/schema/common/ddl_complete.h"
 #include "server/schema/index_refresh.h"
-#include "server/schema/index_stamp.h"
 #include "server/schema/rows/ddl_verify.h"
 #include "server/schema/rows/invalid_row.h"
-#include "server/upgrade/revised.h"
+#include "server/upgrade/repair/revised.h"
 
 /* The lock admits readers and writers. *table is NULL if it has been dropped. */
 static int lock_table(struct ddl *d, uint32_t oid, const struct cat_object **table, struct err *err)
@@ -35,14 +34,13 @@ int results_examine_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
         if (index->keys->results != RESULTS_UNEXAMINED)
             continue;
 
-        bool is_affected = revised_in_expression(d, table, index->predicate);
-        for (uint32_t k = 0; k < index->n_keys; k++)
-            is_affected |= revised_in_expression(d, table, index->keys[k].expr);
+        bool is_affected = revised_in_index(d->task, &d->po, table, index);
         index->keys->results = is_affected ? RESULTS_AFFECTED : RESULTS_CURRENT;
 
         /* An index that appears while the releases are mixed stays writable. It is compared
          * repeatedly anyway, and a migration must be able to insert after CREATE INDEX. */
-        bool appears_when_mixed = ddl_may_have_older_writers(d, table) && !d->s->node->is_upgrading;
+        bool appears_when_mixed =
+            ddl_may_have_older_writers(d, table) && d->s->node->has_examined_indexes;
         if (results_need_comparison(index) && !appears_when_mixed)
             index->keys->results = RESULTS_UNCOMPARED;
     }
@@ -51,9 +49,32 @@ int results_examine_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
 
 bool results_need_comparison(const struct cat_index *index)
 {
-    if (!index->valid || !index->n_keys || !index_stamp_guards_constraint(index))
+    if (!index->valid || !index->n_keys || !index_guards_constraint(index))
         return false;
     return index->keys->results == RESULTS_AFFECTED || index->keys->results == RESULTS_UNCOMPARED;
+}
+
+/* Returns whether an expression has failed because of a stored value. The other failures say that
+ * the upgrade's session lacks something that the writers have, such as a setting or a privilege. */
+static bool rejects_value(const struct err *failure)
+{
+    const char *sqlstate = err_sqlstate(failure->code);
+    return strncmp(sqlstate, "42", 2) != 0 && strncmp(sqlstate, "3F", 2) != 0;
+}
+
+/* Turns the failure of an evaluation into *differs, unless it ends the transaction. */
+static int judge_failure(struct ddl *d, const char *name, bool *differs, struct err *err)
+{
+    if (!results_failure_is_finding(err))
+        return err->code;
+
+    *differs = rejects_value(err);
+    if (!*differs)
+        log_event(d->s->node->log, LOG_WARN, "upgrade_not_verified",
+                  LOG_TEXT("database", d->po.database_name), LOG_TEXT("object", name),
+                  LOG_ERR(err));
+    err_clear(err);
+    return 0;
 }
 
 int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
@@ -61,18 +82,17 @@ int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
     const struct cat_object *table = NULL;
     int rc = lock_table(d, table_oid, &table, err);
     for (uint32_t i = 0; !rc && table && i < table->relation->n_indexes; i++) {
-        if (!results_need_comparison(&table->relation->indexes[i]))
+        const struct cat_index *index = &table->relation->indexes[i];
+        if (!results_need_comparison(index))
             continue;
 
-        /* An expression that now fails for a stored row has another result too. */
         bool differs = false;
-        rc = index_refresh_compare(d, table, &table->relation->indexes[i], &differs, err);
-        if (rc && !results_failure_is_finding(err))
-            break;
+        if (index_refresh_compare(d, table, index, &differs, err) &&
+            judge_failure(d, index->name, &differs, err))
+            return err->code;
 
-        enum older_results results = rc || differs ? RESULTS_OUTDATED : RESULTS_AFFECTED;
-        err_clear(err);
-        if (results == table->relation->indexes[i].keys->results)
+        enum older_results results = differs ? RESULTS_OUTDATED : RESULTS_AFFECTED;
+        if (results == index->keys->results)
             continue;
 
         struct cat_object *copy = cat_object_copy(table);
@@ -118,7 +138,7 @@ static int verify_checks(struct ddl *d, uint32_t table_oid, struct err *err)
          i++) {
         const struct cat_object *table = catalog_view_object(d->view, table_oid);
         const struct cat_constraint *check = &table->relation->constraints[i];
-        if (!check->validated || !revised_in_expression(d, table, check->check_expr))
+        if (!check->validated || !revised_in_expression(d->task, &d->po, table, check->check_expr))
             continue;
 
         bool is_violated = false;
@@ -158,15 +178,13 @@ static int verify_domain(struct ddl *d, const struct cat_object *table,
 {
     struct domain_rule rule;
     for (uint32_t number = 0; ddl_domain_value_rule(d, column, number, &rule);) {
-        /* A check that now fails for a stored value does not accept it either. */
         bool is_violated = false;
-        int rc = invalid_row_find_for_domain(d, table, column, rule, &is_violated, err);
-        if (rc && !results_failure_is_finding(err))
-            return rc;
-        err_clear(err);
+        if (invalid_row_find_for_domain(d, table, column, rule, &is_violated, err) &&
+            judge_failure(d, rule.domain->name, &is_violated, err))
+            return err->code;
 
         /* The next check takes the number of one that is no longer valid. */
-        if (!rc && !is_violated)
+        if (!is_violated)
             number++;
         else if (invalidate_domain_check(d, table, rule, err))
             return err->code;
@@ -179,13 +197,14 @@ static bool has_revised_columns_or_bounds(struct ddl *d, const struct cat_object
     bool is_revised = false;
     for (uint32_t i = 0; i < table->relation->n_columns; i++) {
         const struct cat_column *column = &table->relation->columns[i];
-        is_revised |= !column->dropped && revised_in_expression(d, table, column->generated_expr);
+        is_revised |= !column->dropped &&
+                      revised_in_expression(d->task, &d->po, table, column->generated_expr);
     }
 
     while ((table = partition_parent(d->view, table))) {
         const struct cat_texts *key = &table->relation->partition_key;
         for (uint32_t i = 0; i < partition_count(key); i++)
-            is_revised |= revised_in_expression(d, table, partition_item(key, i));
+            is_revised |= revised_in_expression(d->task, &d->po, table, partition_item(key, i));
     }
     return is_revised;
 }
@@ -225,7 +244,9 @@ int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err)
 
 bool results_failure_is_finding(const struct err *failure)
 {
-    return failure->code && !ddl_verify_is_fatal(failure->code);
+    /* Functions such as those of PostGIS report bad input as an internal error. */
+    return failure->code == ERR_INTERNAL_ERROR ||
+           (failure->code && !ddl_verify_is_fatal(failure->code));
 }
 
 int results_report_rows(struct ddl *d, uint32_t table_oid, struct err *err)

@@ -537,17 +537,58 @@ static int type_in_of(const Cairn__CatType *t, struct cat_object *obj, struct er
     return 0;
 }
 
+/* Release 0.15 drops an index's results_version whenever it changes the table, which would leave a
+ * hidden index invalid. It keeps a table's settings, so one of these repeats the version. The
+ * setting's db_oid is the OID of the index. */
+static const char hidden_index_setting[] = "hidden index";
+
+static void add_setting(struct arena *arena, struct cat_setting setting, pb_object *pb)
+{
+    Cairn__CatSetting *s = pb->settings[pb->n_settings++] = arena_new(arena, Cairn__CatSetting);
+    cairn__cat_setting__init(s);
+    s->db_oid = setting.db_oid;
+    s->name = text_out(setting.name);
+    s->value = text_out(setting.value);
+}
+
 static void settings_out(struct arena *arena, const struct cat_object *obj, pb_object *pb)
 {
-    pb->n_settings = obj->n_settings;
-    pb->settings = arena_array(arena, Cairn__CatSetting *, obj->n_settings);
-    for (uint32_t i = 0; i < obj->n_settings; i++) {
-        Cairn__CatSetting *s = pb->settings[i] = arena_new(arena, Cairn__CatSetting);
-        cairn__cat_setting__init(s);
-        s->db_oid = obj->settings[i].db_oid;
-        s->name = text_out(obj->settings[i].name);
-        s->value = text_out(obj->settings[i].value);
+    uint32_t index_count = obj->relation ? obj->relation->n_indexes : 0;
+    pb->settings = arena_array(arena, Cairn__CatSetting *, obj->n_settings + index_count);
+    for (uint32_t i = 0; i < obj->n_settings; i++)
+        add_setting(arena, obj->settings[i], pb);
+
+    for (uint32_t i = 0; i < index_count; i++) {
+        const struct cat_index *x = &obj->relation->indexes[i];
+        uint32_t version = older_results_encode_index(x);
+        if (older_results_hide_index(version))
+            add_setting(arena,
+                        (struct cat_setting){x->oid, hidden_index_setting,
+                                             arena_printf(arena, "%u", version)},
+                        pb);
     }
+}
+
+static void take_hidden_indexes(struct cat_object *table)
+{
+    const struct cat_relation *r = table->relation;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < table->n_settings; i++) {
+        struct cat_setting setting = table->settings[i];
+        if (strcmp(setting.name, hidden_index_setting) != 0) {
+            table->settings[kept++] = setting;
+            continue;
+        }
+
+        for (struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+            if (x->oid != setting.db_oid || x->valid || x->retired ||
+                !older_results_apply_to_index(x))
+                continue;
+            x->valid = true;
+            x->keys->results = older_results_decode((uint32_t)strtoul(setting.value, NULL, 10));
+        }
+    }
+    table->n_settings = kept;
 }
 
 static void settings_in(const pb_object *pb, struct cat_object *obj)
@@ -666,9 +707,11 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     if (pb->body_case != CAIRN__CAT_OBJECT__BODY_RELATION)
         return 0;
     int rc = relation_in(arena, pb->relation, &obj->relation, err);
-    if (!rc)
-        obj->relation->is_foreign = obj->foreign != NULL;
-    return rc;
+    if (rc)
+        return rc;
+    obj->relation->is_foreign = obj->foreign != NULL;
+    take_hidden_indexes(obj);
+    return 0;
 }
 
 uint64_t cat_object_sum(const uint8_t *data, size_t len)

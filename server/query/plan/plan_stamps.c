@@ -1,6 +1,7 @@
 /* plan_stamps.c: finds the indexes with library stamps among the objects of a plan. */
 #include "server/query/plan/plan_stamps.h"
 
+#include "planner/catalog/older_results.h"
 #include "server/catalog/session_catalog.h"
 #include "types/func/library_version.h"
 
@@ -18,6 +19,7 @@ void plan_stamps_classify(const struct catalog_view *view, struct cached_plan *p
         bool writes = plan->locks[i] >= KV_ROW_EXCLUSIVE;
         for (uint32_t k = 0; k < count_indexes(table); k++) {
             const struct cat_index *x = &table->relation->indexes[k];
+            plan->needs_admission |= writes && x->valid && x->keys->results == RESULTS_UNEXAMINED;
             if (!x->keys->libraries || x->retired)
                 continue;
             plan->uses_stamped_index |= !library_stamp_is_stale(x->keys->libraries);

@@ -1,6 +1,8 @@
 /* ddl_domain_value.c: prints a domain's check as a query of a column. */
 #include "server/schema/common/ddl_domain_value.h"
 
+#include <assert.h>
+
 #include "parser/ast_print.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_type.h"

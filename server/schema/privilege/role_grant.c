@@ -5,8 +5,8 @@
 #include <strings.h>
 
 #include "base/hash.h"
+#include "server/schema/privilege/role_upgrade.h"
 #include "server/session/pg_setting.h"
-#include "server/upgrade/repair/createrole.h"
 #include "storage/kv_cluster_version.h"
 
 enum membership_option { OPTION_KEPT, OPTION_OFF, OPTION_ON };
@@ -448,7 +448,7 @@ int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct
 {
     struct membership_change c = {.grants = stmt->is_grant,
                                   .cascades = stmt->behavior == AST_DROP_CASCADE};
-    if (read_membership_options(d, stmt->options, &c, err) || createrole_confine_all(d, err))
+    if (read_membership_options(d, stmt->options, &c, err) || role_upgrade_run(d, err))
         return err->code;
     if ((stmt->is_grant || ddl_tracks_grantors(d)) && stmt->grantor &&
         ddl_role(d, stmt->grantor, &c.grantor, err))

@@ -27,6 +27,21 @@ sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text)
 sql "$(node_url 1)" -f "$(dirname "$0")/older_results.sql" || exit 1
 sql "$(node_url 1)" -c 'CREATE TABLE seat (length interval)' \
     -c 'CREATE UNIQUE INDEX seat_quarter ON seat (extract(quarter FROM length))' || exit 1
+# The upgrade cannot evaluate the index and the check of `token`, which need a setting of the writers.
+sql "$(node_url 1)" <<'SQL' || exit 1
+SET app.salt = 's';
+CREATE FUNCTION salted(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN current_setting('app.salt') || a; END$$;
+CREATE DOMAIN seasoned AS text CONSTRAINT is_seasoned CHECK (current_setting('app.salt') <> VALUE);
+CREATE TABLE token (a seasoned);
+CREATE UNIQUE INDEX token_salted ON token (salted(a));
+INSERT INTO token VALUES ('a');
+CREATE TABLE twin AS SELECT unnest('{a,A}'::text[]) AS a;
+CREATE TABLE held (length interval);
+CREATE UNIQUE INDEX held_quarter ON held (extract(quarter FROM length));
+INSERT INTO held VALUES ('-1 month');
+SQL
+q 'CREATE UNIQUE INDEX CONCURRENTLY twin_lower ON twin (lower(a))' >/dev/null
+q "DELETE FROM twin WHERE a = 'A'"
 search="FROM period WHERE extract(quarter FROM length) = extract(quarter FROM interval '-5 months') AND length = '-5 months'"
 check 'the old release searches through the index' 1 "$(q "EXPLAIN SELECT count(*) $search" | grep -c period_quarter)"
 make_tables
@@ -65,10 +80,18 @@ switch_to() { # BUILD_DIR NODE
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
+upsert='INSERT INTO code VALUES (1) ON CONFLICT (doubled(a)) DO NOTHING'
+is_refused() { q "BEGIN; INSERT INTO $1 VALUES ('-1 month'); ROLLBACK" | grep 'until it is rebuilt'; }
 # Node 1 is upgraded, and node 2 stores a row under the key that another value has on node 1.
 check_mixed_keys() {
     check 'the affected indexes' 'period_name period_number period_quarter period_tiny' \
         "$(q 'SELECT cairn_status()' | grep -oP 'index \Kperiod_[a-z]*(?= of database)' | sort -u | xargs)"
+
+    check 'a table that the upgrade has not reached refuses a duplicate' 1 \
+        "$(q "INSERT INTO held VALUES ('-1 month')" | grep -c 'until it is verified')"
+    printf '%s\n' '\q' >&7
+    eventually is_refused held
+    check 'an index that cannot be evaluated takes rows' '' "$(q "SET app.salt = 's'; INSERT INTO token VALUES ('b')")"
 
     # The lock keeps the comparison from finding the key first.
     conflict="INSERT INTO seat VALUES ('1 month') ON CONFLICT (extract(quarter FROM length))"
@@ -84,11 +107,29 @@ $conflict DO UPDATE SET length = NULL;
 ROLLBACK;
 SQL
     )"
-    is_refused() { q "BEGIN; INSERT INTO seat VALUES ('-1 month'); ROLLBACK" | grep 'until it is rebuilt'; }
-    eventually is_refused
+    eventually is_refused seat
 
-    check 'the old release changes a table with an affected index' '' "$(q 'ALTER TABLE code ADD b int' 2)"
+    check 'the old release changes two tables' '' "$(q "ALTER TABLE code ADD b int; COMMENT ON TABLE seat IS 'x'" 2)"
+    check 'their indexes keep their states' '1|' "$(is_refused seat | grep -c .)|$(q "$upsert")"
+
+    # The upsert waits for a row that its snapshot does not show.
+    check 'a new row is a real conflict' '' "$(psql -XAtq "$(node_url 1)" 2>&1 <<SQL
+BEGIN;
+INSERT INTO code VALUES (2);
+\\! psql -Xq "$(node_url 1)" -c "INSERT INTO code VALUES (2) ON CONFLICT DO NOTHING" >"$DIR/waiter" 2>&1 && touch "$DIR/waited" &
+\\! for try in \$(seq 300); do psql -XAt "$(node_url 1)" -c "SELECT query FROM pg_stat_activity WHERE wait_event_type = 'Lock'" | grep -q 'INTO code' && break; sleep 0.1; done
+COMMIT;
+SQL
+    )"
+    eventually test -e "$DIR/waited"
 }
+
+# A session on node 2 keeps the upgrade from marking `held`, until it is told to quit.
+mkfifo "$DIR/holder"
+psql -XAtq "$(node_url 2)" <"$DIR/holder" >"$DIR/held" 2>&1 &
+exec 7>"$DIR/holder"
+echo "BEGIN; LOCK held IN SHARE UPDATE EXCLUSIVE MODE; SELECT 'locked';" >&7
+eventually grep -q locked "$DIR/held"
 
 for round in $(seq "${ROUNDS:-1}"); do
     for n in 1 2 3; do
@@ -111,7 +152,11 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
-eventually sql "$(node_url 1)" -c 'INSERT INTO code VALUES (1) ON CONFLICT (doubled(a)) DO NOTHING'
+has_verified_domains() { q "SELECT conname FROM pg_constraint WHERE NOT convalidated" | grep is_ahead && cat "$DIR"/nodes/*.log | grep -a 'upgrade_not_verified.*seasoned'; }
+eventually has_verified_domains
+check 'a check that cannot be evaluated stays valid' t "$(q "SELECT convalidated FROM pg_constraint WHERE conname = 'is_seasoned'")"
+eventually sql "$(node_url 1)" -c "BEGIN; INSERT INTO seat VALUES ('1 month'); ROLLBACK"
+check 'a failed build is not repeated' f "$(q "SELECT indisvalid FROM pg_index WHERE indexrelid = 'twin_lower'::regclass")"
 await_progress
 
 if [ "$new_level" -gt "$old_level" ]; then

@@ -1,4 +1,4 @@
-/* createrole.h: lets a role that got CREATEROLE before cluster version 16 keep managing the
+/* role_upgrade.h: lets a role that got CREATEROLE before cluster version 16 keep managing the
  * ordinary roles.
  *
  * Such a holder has no ADMIN options, because CREATEROLE alone was enough. It is *unconfined*, and
@@ -9,14 +9,14 @@
  * or in a restored backup. They are no memberships (role.h), so login rules and policies treat the
  * holder as before.
  */
-#ifndef CAIRN_SERVER_UPGRADE_REPAIR_CREATEROLE_H
-#define CAIRN_SERVER_UPGRADE_REPAIR_CREATEROLE_H
+#ifndef CAIRN_SERVER_SCHEMA_PRIVILEGE_ROLE_UPGRADE_H
+#define CAIRN_SERVER_SCHEMA_PRIVILEGE_ROLE_UPGRADE_H
 
 #include "server/schema/common/ddl_access.h"
 
 /* Returns true if the cluster version allows roles to be confined. */
-bool createrole_may_confine(const struct sql_node *node);
+bool role_upgrade_is_possible(const struct sql_node *node);
 /* Confines all holders in the statement's transaction, if the cluster version allows it. */
-int createrole_confine_all(struct ddl *d, struct err *err) MUST_CHECK;
+int role_upgrade_run(struct ddl *d, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,10 +1,10 @@
-/* createrole.c: turns the CREATEROLE of earlier releases into ADMIN options. */
-#include "server/upgrade/repair/createrole.h"
+/* role_upgrade.c: turns the CREATEROLE of earlier releases into ADMIN options. */
+#include "server/schema/privilege/role_upgrade.h"
 
 #include "base/cluster_version.h"
 #include "storage/tablet/store.h"
 
-bool createrole_may_confine(const struct sql_node *node)
+bool role_upgrade_is_possible(const struct sql_node *node)
 {
     return !node->store || store_level(node->store) >= ROLE_ADMIN_LEVEL;
 }
@@ -71,10 +71,10 @@ static int confine(struct ddl *d, uint32_t oid, struct err *err)
     return ddl_put(d, holder, copy, err);
 }
 
-int createrole_confine_all(struct ddl *d, struct err *err)
+int role_upgrade_run(struct ddl *d, struct err *err)
 {
     const struct cat_object *role;
-    if (!createrole_may_confine(d->s->node))
+    if (!role_upgrade_is_possible(d->s->node))
         return 0;
 
     for (uint64_t at = 0; (role = catalog_view_next(d->view, CLASS_ROLE, &at));) {

@@ -1,5 +1,5 @@
 /* revised.c: searches a bound expression for what has changed. */
-#include "server/upgrade/revised.h"
+#include "server/upgrade/repair/revised.h"
 
 #include <string.h>
 
@@ -71,58 +71,72 @@ static bool search_node(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-static bool has_citext(const struct ddl *d)
+static bool has_citext(const struct catalog_view *view)
 {
-    return catalog_extension(d->view, FN_STRPOS_CITEXT_CITEXT);
+    return catalog_extension(view, FN_STRPOS_CITEXT_CITEXT);
 }
 
 /* The binder replaces these functions of citext by others. */
-static bool may_call_citext(const struct ddl *d, const char *text)
+static bool may_call_citext(const struct catalog_view *view, const char *text)
 {
-    return (strstr(text, "strpos") || strstr(text, "translate")) && has_citext(d);
+    return (strstr(text, "strpos") || strstr(text, "translate")) && has_citext(view);
 }
 
 /* Routines chose among a user's operators, and among functions of domains, by other rules. The body
  * of an inlined routine would not show such a choice. */
-static bool may_have_other_choices(const struct ddl *d)
+static bool may_have_other_choices(struct task *task, const struct catalog_view *view)
 {
     static const uint32_t classes[] = {CLASS_TYPE, CLASS_PROC};
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++) {
         const struct cat_object *obj = NULL;
-        for (uint64_t at = 0; (obj = catalog_view_next(d->view, classes[i], &at));) {
-            if (obj->function ? obj->function->kind == 'o'
-                              : catalog_domain(d->view, obj->oid) != NULL)
+        for (uint64_t at = 0; (obj = catalog_view_next(view, classes[i], &at));) {
+            if (obj->function ? obj->function->kind == 'o' : catalog_domain(view, obj->oid) != NULL)
                 return true;
-            task_tick(d->task, 1);
+            task_tick(task, 1);
         }
     }
     return false;
 }
 
-static bool search_text(struct ddl *d, const struct cat_object *table, const char *text,
-                        bool inlines)
+static bool search_text(const struct planner_options *options, const struct cat_object *table,
+                        const char *text, bool inlines)
 {
+    struct arena arena;
     struct binder b;
-    struct expr *e = NULL;
-    struct err ignored;
-    bind_init(&b, &d->po, d->arena);
+    arena_init(&arena, NULL);
+    bind_init(&b, options, &arena);
     if (!inlines)
         b.inline_call = NULL;
-    if (bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored))
-        return true;
 
-    struct search s = {.arena = d->arena, .has_locale = b.has_locale};
-    expr_walk(e, search_node, &s);
+    struct expr *e = NULL;
+    struct err ignored;
+    struct search s = {.arena = &arena, .has_locale = b.has_locale};
+    s.is_found =
+        bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored) != 0;
+    if (!s.is_found)
+        expr_walk(e, search_node, &s);
+    arena_done(&arena);
     return s.is_found;
 }
 
-bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text)
+bool revised_in_expression(struct task *task, const struct planner_options *options,
+                           const struct cat_object *table, const char *text)
 {
     if (!text)
         return false;
 
     /* Most expressions end here, without a walk over the catalog. */
-    if (!search_text(d, table, text, false))
-        return may_call_citext(d, text);
-    return search_text(d, table, text, true) || has_citext(d) || may_have_other_choices(d);
+    if (!search_text(options, table, text, false))
+        return may_call_citext(options->view, text);
+    return search_text(options, table, text, true) || has_citext(options->view) ||
+           may_have_other_choices(task, options->view);
+}
+
+bool revised_in_index(struct task *task, const struct planner_options *options,
+                      const struct cat_object *table, const struct cat_index *index)
+{
+    bool is_revised = revised_in_expression(task, options, table, index->predicate);
+    for (uint32_t k = 0; !is_revised && k < index->n_keys; k++)
+        is_revised = revised_in_expression(task, options, table, index->keys[k].expr);
+    return is_revised;
 }

@@ -8,12 +8,16 @@
  *
  * The answer errs toward true, which costs the rebuild of an index or the scan of a table.
  */
-#ifndef CAIRN_SERVER_UPGRADE_REVISED_H
-#define CAIRN_SERVER_UPGRADE_REVISED_H
+#ifndef CAIRN_SERVER_UPGRADE_REPAIR_REVISED_H
+#define CAIRN_SERVER_UPGRADE_REPAIR_REVISED_H
 
-#include "server/schema/common/ddl_access.h"
+#include "base/runtime/task.h"
+#include "planner/bind/planner_options.h"
 
 /* `text` is an expression of `table`, or NULL. */
-bool revised_in_expression(struct ddl *d, const struct cat_object *table, const char *text);
+bool revised_in_expression(struct task *task, const struct planner_options *options,
+                           const struct cat_object *table, const char *text);
+bool revised_in_index(struct task *task, const struct planner_options *options,
+                      const struct cat_object *table, const struct cat_index *index);
 
 #endif
