@@ -44,6 +44,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     store_le32(bytes.data + CRC_AT, crc32c(0, bytes.data + BODY_AT, bytes.len - BODY_AT));
     if (!store_identity_decode(bytes.data, bytes.len, id, &err)) {
         assert(id->roster.version == store_identity_roster_version(bytes.data, bytes.len));
+
+        /* A node raises an old identity at its start, before it plans anything. */
+        if (id->level < CLUSTER_VERSION_OLDEST)
+            id->level = CLUSTER_VERSION_OLDEST;
         plan(id, &order);
     }
     buf_done(&bytes);
