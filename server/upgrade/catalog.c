@@ -214,15 +214,8 @@ static void verify_rows(struct pass *pass)
 
         bool is_due = results == RESULTS_UNEXAMINED || pass->is_retry;
         pass->has_failed |= results == RESULTS_AFFECTED;
-        if (!is_due || !store_leads_roster(pass->node->store) || task_is_cancelled(pass->task))
-            continue;
-
-        struct err failure;
-        if (maintenance_ddl_run(pass->task, pass->node, table, results_verify_rows, &failure))
-            continue;
-        note_failure(pass, "rows", table->name, &failure);
-        if (results == RESULTS_UNEXAMINED && results_failure_is_finding(&failure))
-            change(pass, "rows", table, results_report_rows);
+        if (is_due && store_leads_roster(pass->node->store) && !task_is_cancelled(pass->task))
+            change(pass, "rows", table, results_verify_rows);
     }
 }
 

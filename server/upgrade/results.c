@@ -65,7 +65,8 @@ static bool rejects_value(const struct err *failure)
 /* Turns the failure of an evaluation into *differs, unless it ends the transaction. */
 static int judge_failure(struct ddl *d, const char *name, bool *differs, struct err *err)
 {
-    if (!results_failure_is_finding(err))
+    /* Functions such as those of PostGIS report bad input as an internal error. */
+    if (err->code != ERR_INTERNAL_ERROR && ddl_verify_is_fatal(err->code))
         return err->code;
 
     *differs = rejects_value(err);
@@ -142,7 +143,8 @@ static int verify_checks(struct ddl *d, uint32_t table_oid, struct err *err)
             continue;
 
         bool is_violated = false;
-        if (invalid_row_find_for_check(d, table, check, &is_violated, err))
+        if (invalid_row_find_for_check(d, table, check, &is_violated, err) &&
+            judge_failure(d, check->name, &is_violated, err))
             return err->code;
         if (!is_violated)
             continue;
@@ -237,19 +239,8 @@ int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err)
 
     bool is_contradicted = false;
     if (has_revised_columns_or_bounds(d, table) &&
-        invalid_row_find(d, table, &is_contradicted, err))
+        invalid_row_find_computed(d, table, &is_contradicted, err) &&
+        judge_failure(d, table->name, &is_contradicted, err))
         return err->code;
     return mark_rows(d, table_oid, is_contradicted ? RESULTS_AFFECTED : RESULTS_CURRENT, err);
-}
-
-bool results_failure_is_finding(const struct err *failure)
-{
-    /* Functions such as those of PostGIS report bad input as an internal error. */
-    return failure->code == ERR_INTERNAL_ERROR ||
-           (failure->code && !ddl_verify_is_fatal(failure->code));
-}
-
-int results_report_rows(struct ddl *d, uint32_t table_oid, struct err *err)
-{
-    return mark_rows(d, table_oid, RESULTS_AFFECTED, err);
 }

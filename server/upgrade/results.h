@@ -17,9 +17,5 @@ MUST_CHECK int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct
  * table as affected if a row contradicts a generated column or the partition bounds, and otherwise
  * as current. */
 MUST_CHECK int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err);
-/* Returns whether results_verify_rows has failed because an expression rejects a stored row. */
-bool results_failure_is_finding(const struct err *failure);
-/* Marks the table as affected. */
-MUST_CHECK int results_report_rows(struct ddl *d, uint32_t table_oid, struct err *err);
 
 #endif

@@ -102,14 +102,26 @@ static int put_domain_violation(struct ddl *d, struct domain_rule rule, const st
     return 0;
 }
 
-static int put_column_violations(struct ddl *d, const struct cat_object *table,
-                                 const struct cat_column *c, struct buf *out, struct err *err)
+/* Appends " OR condition" for each valid check of the table and of its domains of texts. */
+static int put_checks(struct ddl *d, const struct cat_object *table, struct buf *out,
+                      struct err *err)
 {
-    struct domain_rule rule;
-    for (uint32_t i = 0; has_text(c) && ddl_domain_value_rule(d, c, i, &rule); i++)
-        if (put_domain_violation(d, rule, c, out, err))
-            return err->code;
+    const struct cat_relation *r = table->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++)
+        if (r->constraints[i].check_expr && r->constraints[i].validated)
+            rc = put_violation(d, r->constraints[i].check_expr, table->oid, out, err);
 
+    struct domain_rule rule;
+    for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
+        for (uint32_t i = 0; !rc && has_text(c) && ddl_domain_value_rule(d, c, i, &rule); i++)
+            rc = put_domain_violation(d, rule, c, out, err);
+    return rc;
+}
+
+static int put_generated(struct ddl *d, const struct cat_object *table, const struct cat_column *c,
+                         struct buf *out, struct err *err)
+{
     const char *name = ast_print_name(d->arena, c->name);
     if (!c->generated_expr || c->is_virtual)
         return 0;
@@ -121,17 +133,14 @@ static int put_column_violations(struct ddl *d, const struct cat_object *table,
     return rc;
 }
 
-/* Appends " OR condition" for each way in which a row can be invalid. */
-static int put_violations(struct ddl *d, const struct cat_object *table, struct buf *out,
-                          struct err *err)
+/* Appends " OR condition" for each generated column and partition bound. */
+static int put_computed(struct ddl *d, const struct cat_object *table, struct buf *out,
+                        struct err *err)
 {
     const struct cat_relation *r = table->relation;
     int rc = 0;
-    for (uint32_t i = 0; !rc && i < r->n_constraints; i++)
-        if (r->constraints[i].check_expr && r->constraints[i].validated)
-            rc = put_violation(d, r->constraints[i].check_expr, table->oid, out, err);
     for (uint32_t i = 0; !rc && i < r->n_columns; i++)
-        rc = put_column_violations(d, table, &r->columns[i], out, err);
+        rc = put_generated(d, table, &r->columns[i], out, err);
     for (const struct cat_object *parent; !rc && (parent = partition_parent(d->view, table));
          table = parent) {
         struct buf bound = {0};
@@ -166,6 +175,7 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
 struct condition {
     struct domain_rule rule;
     const struct cat_column *column;
+    bool omits_checks;
 };
 
 static int put_condition(struct ddl *d, const struct cat_object *table, struct condition c,
@@ -175,7 +185,9 @@ static int put_condition(struct ddl *d, const struct cat_object *table, struct c
         return put_domain_violation(d, c.rule, c.column, out, err);
     if (c.rule.check)
         return put_violation(d, c.rule.check, table->oid, out, err);
-    return put_violations(d, table, out, err);
+    if (!c.omits_checks && put_checks(d, table, out, err))
+        return err->code;
+    return put_computed(d, table, out, err);
 }
 
 static int find_as_writer(struct ddl *d, const struct cat_object *table, struct condition condition,
@@ -197,6 +209,12 @@ static int find_as_writer(struct ddl *d, const struct cat_object *table, struct 
 int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found, struct err *err)
 {
     return find_as_writer(d, table, (struct condition){0}, is_found, err);
+}
+
+int invalid_row_find_computed(struct ddl *d, const struct cat_object *table, bool *is_found,
+                              struct err *err)
+{
+    return find_as_writer(d, table, (struct condition){.omits_checks = true}, is_found, err);
 }
 
 int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,

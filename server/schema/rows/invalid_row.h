@@ -11,6 +11,9 @@ bool invalid_row_depends_on_icu(struct ddl *d, const struct cat_object *table);
  * domain of texts. The expressions run as the table's owner. */
 MUST_CHECK int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found,
                                 struct err *err);
+/* Does the same for the generated columns and the partition bounds. */
+MUST_CHECK int invalid_row_find_computed(struct ddl *d, const struct cat_object *table,
+                                         bool *is_found, struct err *err);
 /* Does the same for one check constraint. */
 MUST_CHECK int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,
                                           const struct cat_constraint *check, bool *is_found,

@@ -27,12 +27,12 @@ sql "$(node_url 1)" -c 'CREATE TABLE kept (id int PRIMARY KEY, n int, note text)
 sql "$(node_url 1)" -f "$(dirname "$0")/older_results.sql" || exit 1
 sql "$(node_url 1)" -c 'CREATE TABLE seat (length interval)' \
     -c 'CREATE UNIQUE INDEX seat_quarter ON seat (extract(quarter FROM length))' || exit 1
-# The upgrade cannot evaluate the index and the check of `token`, which need a setting of the writers.
+# The upgrade cannot evaluate the index and the checks of `token`, which need a setting of the writers.
 sql "$(node_url 1)" <<'SQL' || exit 1
 SET app.salt = 's';
 CREATE FUNCTION salted(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN current_setting('app.salt') || a; END$$;
 CREATE DOMAIN seasoned AS text CONSTRAINT is_seasoned CHECK (current_setting('app.salt') <> VALUE);
-CREATE TABLE token (a seasoned);
+CREATE TABLE token (a seasoned CONSTRAINT is_salted CHECK (salted(a) <> ''));
 CREATE UNIQUE INDEX token_salted ON token (salted(a));
 INSERT INTO token VALUES ('a');
 CREATE TABLE twin AS SELECT unnest('{a,A}'::text[]) AS a;
@@ -154,7 +154,9 @@ check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | 
 check 'the cluster version' "$new_level" "$(level)"
 has_verified_domains() { q "SELECT conname FROM pg_constraint WHERE NOT convalidated" | grep is_ahead && cat "$DIR"/nodes/*.log | grep -a 'upgrade_not_verified.*seasoned'; }
 eventually has_verified_domains
-check 'a check that cannot be evaluated stays valid' t "$(q "SELECT convalidated FROM pg_constraint WHERE conname = 'is_seasoned'")"
+check 'checks that cannot be evaluated stay valid' 2 \
+    "$(q "SELECT count(*) FROM pg_constraint WHERE convalidated AND conname IN ('is_seasoned', 'is_salted')")"
+check 'their table is not reported' 0 "$(q 'SELECT cairn_status()' | grep -c 'table token of')"
 eventually sql "$(node_url 1)" -c "BEGIN; INSERT INTO seat VALUES ('1 month'); ROLLBACK"
 check 'a failed build is not repeated' f "$(q "SELECT indisvalid FROM pg_index WHERE indexrelid = 'twin_lower'::regclass")"
 await_progress
