@@ -73,6 +73,13 @@ static uint32_t schema_of(const struct func_info *f)
     return bind_stored_func(f) ? bind_stored_func(f)->object->namespace_oid : OID_PG_CATALOG;
 }
 
+/* A stand-in for pg_extension_config_dump, which earlier releases lacked, keeps being called. */
+static bool hides_built_in(const struct binder *b, uint32_t schema, uint32_t func)
+{
+    return func == FN_PG_EXTENSION_CONFIG_DUMP ||
+           search_path_precedes(b->view, schema, catalog_builtin_schema(b->view, func));
+}
+
 /* Of two that take the same types, the one that is earlier on the path stays. False: not `c`. */
 static bool takes_place(struct binder *b, struct choice *choice, const struct candidate *c,
                         uint32_t n_types)
@@ -85,7 +92,7 @@ static bool takes_place(struct binder *b, struct choice *choice, const struct ca
                        memcmp(candidate_declared(&choice->items[i]), candidate_declared(c),
                               n_types * sizeof *c->types) == 0;
         if (clashes && !bind_stored_func(other) && !b->view_depth &&
-            search_path_precedes(b->view, schema, catalog_builtin_schema(b->view, other->oid)))
+            hides_built_in(b, schema, other->oid))
             continue;
         is_hidden |= clashes;
         choice->items[kept++] = choice->items[i];

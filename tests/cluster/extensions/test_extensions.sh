@@ -80,9 +80,12 @@ done <<'SQL'
 22004|SELECT cairn_install_extension('x', '{x.control}', '{NULL}')
 54000|SELECT cairn_install_extension('x', '{x.control}', ARRAY[repeat('#', 70000)::bytea])
 42501|CREATE TEMP TABLE t (); CREATE EXTENSION tools SCHEMA pg_catalog
+42725|CREATE FUNCTION pg_extension_config_dump(regclass, text) RETURNS int RETURN 7; CREATE EXTENSION citext; CREATE EXTENSION shop
 0A000|CREATE EXTENSION x
 0A000|CREATE EXTENSION citext; ALTER EXTENSION citext ADD SCHEMA public
 SQL
+check "a user's own pg_extension_config_dump" 7 \
+    "$(q "BEGIN; CREATE FUNCTION pg_extension_config_dump(regclass, text) RETURNS int RETURN 7; SELECT pg_extension_config_dump(0, '')")"
 ends 5 'because database "origin" uses it' extension uninstall shop
 ends 0 'uninstalled hen' extension uninstall hen
 ends 5 'is not installed' extension uninstall hen
