@@ -82,6 +82,7 @@ static int answer_setting(struct host_answer *a, bool missing_ok, struct err *er
     if (!missing_ok)
         return err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
                        name);
+    a->host->session->txn.has_missed_setting = true;
     answer_null(a);
     return 0;
 }

@@ -286,21 +286,30 @@ static int check_generated_column(struct check *c, const struct cat_column *colu
     return 0;
 }
 
-/* Only the user knows the right values, so there is no repair to print. */
-static int check_domain_column(struct check *c, const struct cat_column *column, struct err *err)
+/* Only the user knows the right values, so the repair does what finalizing the upgrade would. */
+static int check_domain_rule(struct check *c, const struct cat_column *column,
+                             struct domain_rule rule, struct err *err)
 {
-    struct domain_rule rule;
-    for (uint32_t i = 0; ddl_domain_value_rule(&c->d, column, i, &rule); i++) {
-        bool is_violated = false;
-        if (invalid_row_find_for_domain(&c->d, c->table, column, rule, &is_violated, err))
-            return err->code;
-        if (is_violated)
-            return err_set(err, ERR_CHECK_VIOLATION,
-                           "a value violates a check of domain %s, which becomes NOT VALID when "
-                           "the upgrade is finalized",
-                           check_quote(c, rule.domain->name));
-    }
-    return 0;
+    bool is_violated = false;
+    struct row_condition condition = {ROW_DOMAIN, .column = column, .rule = rule};
+    int rc = invalid_row_find(&c->d, c->table, condition, &is_violated, err);
+    if (rc || !is_violated)
+        return rc;
+
+    const char *domain = check_qualify(c, rule.domain->namespace_oid, rule.domain->name);
+    const char *name = check_quote(c, rule.name);
+    struct buf text = {0};
+    buf_printf(&text, "ALTER DOMAIN %s DROP CONSTRAINT IF EXISTS %s; ", domain, name);
+    buf_printf(&text, "ALTER DOMAIN %s ADD CONSTRAINT %s CHECK (", domain, name);
+    rc = check_put_expression(c, CHECK_TEXT_REPAIR, rule.check, 0, &text, err);
+    buf_put_text(&text, ") NOT VALID;");
+    const char *repair = check_take_text(c, &text);
+
+    const char *what = arena_printf(c->d.arena, "column %s violates check %s of domain %s",
+                                    check_quote(c, column->name), name, domain);
+    if (!rc)
+        check_add_finding(c, (struct finding){"check", rule.name, what, repair});
+    return rc;
 }
 
 /* These values are computed again only after an upgrade, because a user may have replaced a
@@ -309,9 +318,14 @@ static int check_older_results(struct check *c, const struct cat_column *column,
 {
     if (column->dropped || c->table->relation->results == RESULTS_CURRENT)
         return 0;
-    if (column->generated_expr && !column->is_virtual)
-        return check_generated_column(c, column, err);
-    return check_domain_column(c, column, err);
+
+    struct domain_rule rule;
+    for (uint32_t i = 0; ddl_domain_value_rule(&c->d, column, i, &rule); i++)
+        if (check_skip_on_error(c, rule.name, check_domain_rule(c, column, rule, err), err))
+            return err->code;
+
+    bool is_generated = column->generated_expr && !column->is_virtual;
+    return is_generated ? check_generated_column(c, column, err) : 0;
 }
 
 static const char *make_array_repair(struct check *c, const struct cat_column *column,

@@ -49,7 +49,8 @@ static int verify_table(struct ddl *d, uint32_t oid, struct err *err)
         return rc;
     if (ddl_partition_check_range(d, table, err) ||
         (!is_partitioned(table) && !table->relation->unpopulated && !table->relation->is_foreign &&
-         (invalid_row_find(d, table, &is_invalid, err) || verify_indexes(d, table, err))))
+         (invalid_row_find(d, table, (struct row_condition){ROW_ALL}, &is_invalid, err) ||
+          verify_indexes(d, table, err))))
         return err->code;
     if (is_invalid)
         return refuse("table", table->name,

@@ -71,6 +71,8 @@ int index_refresh_compare(struct ddl *d, const struct cat_object *table,
         int rc = writer_settings_enter(&settings, d, path, err);
         if (!rc)
             rc = compare(&r, differs, err);
+        if (!rc && *differs)
+            rc = writer_settings_check_complete(d, err);
         rc = writer_settings_leave(&settings, d, rc, err);
         if (!rc || ddl_verify_is_fatal(rc) || path + 1 >= settings.path_count)
             return rc;
@@ -111,7 +113,7 @@ static int rebuild_as_writer(struct refresh *r, struct err *err)
     if (!rc)
         rc = compare(r, &differs, err);
     if (differs)
-        rc = lock_and_rebuild(r, err);
+        rc = writer_settings_check_complete(r->d, err) ? err->code : lock_and_rebuild(r, err);
     rc = writer_settings_leave(&settings, r->d, rc, err);
     r->is_rebuilt = differs && !rc;
     return rc;

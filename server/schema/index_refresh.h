@@ -16,7 +16,8 @@
  * transaction. */
 MUST_CHECK int index_refresh_run(struct ddl *d, struct err *err);
 /* Computes the index's entries under the settings of the table's writers, and sets *differs if the
- * stored ones are others. An invalid index may lack entries. The table must be locked. */
+ * stored ones are others. An invalid index may lack entries. Fails if the difference may be due to
+ * a missing setting. The table must be locked. */
 MUST_CHECK int index_refresh_compare(struct ddl *d, const struct cat_object *table,
                                      const struct cat_index *index, bool *differs, struct err *err);
 

@@ -177,6 +177,11 @@ static int rebuild(struct ddl *d, uint32_t index_oid, uint32_t attempt, struct e
     if (other_job || !index || index->retired ||
         index_library_fit(index, d->arena) == LIBRARY_FIT_CURRENT)
         return 0;
+
+    /* The comparison fails if the build would store wrong keys for lack of a setting. */
+    bool differs = false;
+    if (index->keys->results && index_refresh_compare(d, table, index, &differs, err))
+        return err->code;
     if (take_writer_settings(d, table, index, attempt, err))
         return err->code;
 

@@ -10,6 +10,7 @@
 #include "server/schema/index_refresh.h"
 #include "server/schema/rows/ddl_verify.h"
 #include "server/schema/rows/invalid_row.h"
+#include "server/schema/rows/writer_settings.h"
 #include "server/upgrade/repair/revised.h"
 
 /* The lock admits readers and writers. *table is NULL if it has been dropped. */
@@ -54,26 +55,40 @@ bool results_need_comparison(const struct cat_index *index)
     return index->keys->results == RESULTS_AFFECTED || index->keys->results == RESULTS_UNCOMPARED;
 }
 
-/* Returns whether an expression has failed because of a stored value. The other failures say that
- * the upgrade's session lacks something that the writers have, such as a setting or a privilege. */
-static bool rejects_value(const struct err *failure)
+/* Classes 42 and 3F say that the upgrade's session lacks something that the writers have, such as a
+ * setting or a privilege. Other failures are due to a stored value. */
+static bool lacks_context(const struct err *failure)
 {
     const char *sqlstate = err_sqlstate(failure->code);
-    return strncmp(sqlstate, "42", 2) != 0 && strncmp(sqlstate, "3F", 2) != 0;
+    return strncmp(sqlstate, "42", 2) == 0 || strncmp(sqlstate, "3F", 2) == 0;
 }
 
-/* Turns the failure of an evaluation into *differs, unless it ends the transaction. */
-static int judge_failure(struct ddl *d, const char *name, bool *differs, struct err *err)
+/* Returns whether the failure of an evaluation says nothing about the expression. Functions such as
+ * those of PostGIS report bad input as an internal error. */
+static bool needs_retry(const struct err *failure)
 {
-    /* Functions such as those of PostGIS report bad input as an internal error. */
-    if (err->code != ERR_INTERNAL_ERROR && ddl_verify_is_fatal(err->code))
-        return err->code;
+    return failure->code == ERR_OUT_OF_MEMORY ||
+           (failure->code != ERR_INTERNAL_ERROR && ddl_verify_is_fatal(failure->code));
+}
 
-    *differs = rejects_value(err);
-    if (!*differs)
-        log_event(d->s->node->log, LOG_WARN, "upgrade_not_verified",
-                  LOG_TEXT("database", d->po.database_name), LOG_TEXT("object", name),
-                  LOG_ERR(err));
+static void log_failure(struct ddl *d, const char *name, const struct err *failure)
+{
+    log_event(d->s->node->log, LOG_WARN, "upgrade_not_verified",
+              LOG_TEXT("database", d->po.database_name), LOG_TEXT("object", name),
+              LOG_ERR(failure));
+}
+
+static int compare_index(struct ddl *d, const struct cat_object *table,
+                         const struct cat_index *index, bool *is_outdated, struct err *err)
+{
+    int rc = index_refresh_compare(d, table, index, is_outdated, err);
+    if (!rc || needs_retry(err))
+        return rc;
+
+    /* Without a result, only a sign of a change justifies stopping the writers. */
+    *is_outdated = !lacks_context(err) || revised_visibly_in_index(&d->po, table, index);
+    if (*is_outdated || index->keys->results == RESULTS_UNCOMPARED)
+        log_failure(d, index->name, err);
     err_clear(err);
     return 0;
 }
@@ -88,8 +103,7 @@ int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
             continue;
 
         bool differs = false;
-        if (index_refresh_compare(d, table, index, &differs, err) &&
-            judge_failure(d, index->name, &differs, err))
+        if (compare_index(d, table, index, &differs, err))
             return err->code;
 
         enum older_results results = differs ? RESULTS_OUTDATED : RESULTS_AFFECTED;
@@ -102,6 +116,22 @@ int results_compare_indexes(struct ddl *d, uint32_t table_oid, struct err *err)
         table = catalog_view_object(d->view, table_oid);
     }
     return rc;
+}
+
+/* Sets *is_found if a row contradicts the condition, or makes it fail. */
+static int find_row(struct ddl *d, const struct cat_object *table, const char *name,
+                    struct row_condition condition, bool *is_found, struct err *err)
+{
+    int rc = invalid_row_find(d, table, condition, is_found, err);
+    if (!rc && *is_found)
+        rc = writer_settings_check_complete(d, err);
+    if (!rc || needs_retry(err))
+        return rc;
+
+    *is_found = !lacks_context(err);
+    log_failure(d, name, err);
+    err_clear(err);
+    return 0;
 }
 
 static void log_not_valid(struct ddl *d, const struct cat_object *table,
@@ -143,8 +173,8 @@ static int verify_checks(struct ddl *d, uint32_t table_oid, struct err *err)
             continue;
 
         bool is_violated = false;
-        if (invalid_row_find_for_check(d, table, check, &is_violated, err) &&
-            judge_failure(d, check->name, &is_violated, err))
+        struct row_condition condition = {ROW_CHECK, check};
+        if (find_row(d, table, check->name, condition, &is_violated, err))
             return err->code;
         if (!is_violated)
             continue;
@@ -181,8 +211,8 @@ static int verify_domain(struct ddl *d, const struct cat_object *table,
     struct domain_rule rule;
     for (uint32_t number = 0; ddl_domain_value_rule(d, column, number, &rule);) {
         bool is_violated = false;
-        if (invalid_row_find_for_domain(d, table, column, rule, &is_violated, err) &&
-            judge_failure(d, rule.domain->name, &is_violated, err))
+        struct row_condition condition = {ROW_DOMAIN, .column = column, .rule = rule};
+        if (find_row(d, table, rule.domain->name, condition, &is_violated, err))
             return err->code;
 
         /* The next check takes the number of one that is no longer valid. */
@@ -194,21 +224,33 @@ static int verify_domain(struct ddl *d, const struct cat_object *table,
     return 0;
 }
 
-static bool has_revised_columns_or_bounds(struct ddl *d, const struct cat_object *table)
+static bool has_revised_bounds(struct ddl *d, const struct cat_object *table)
 {
     bool is_revised = false;
-    for (uint32_t i = 0; i < table->relation->n_columns; i++) {
-        const struct cat_column *column = &table->relation->columns[i];
-        is_revised |= !column->dropped &&
-                      revised_in_expression(d->task, &d->po, table, column->generated_expr);
-    }
-
     while ((table = partition_parent(d->view, table))) {
         const struct cat_texts *key = &table->relation->partition_key;
         for (uint32_t i = 0; i < partition_count(key); i++)
             is_revised |= revised_in_expression(d->task, &d->po, table, partition_item(key, i));
     }
     return is_revised;
+}
+
+/* Each column has a query of its own, so that one that cannot be evaluated hides no other. */
+static int verify_computed(struct ddl *d, const struct cat_object *table, bool *is_contradicted,
+                           struct err *err)
+{
+    for (uint32_t i = 0; !*is_contradicted && i < table->relation->n_columns; i++) {
+        const struct cat_column *c = &table->relation->columns[i];
+        struct row_condition condition = {ROW_GENERATED, .column = c};
+        if (!c->dropped && revised_in_expression(d->task, &d->po, table, c->generated_expr) &&
+            find_row(d, table, c->name, condition, is_contradicted, err))
+            return err->code;
+    }
+
+    if (*is_contradicted || !has_revised_bounds(d, table))
+        return 0;
+    return find_row(d, table, table->name, (struct row_condition){ROW_BOUNDS}, is_contradicted,
+                    err);
 }
 
 static int mark_rows(struct ddl *d, uint32_t table_oid, enum older_results results, struct err *err)
@@ -238,9 +280,7 @@ int results_verify_rows(struct ddl *d, uint32_t table_oid, struct err *err)
             return err->code;
 
     bool is_contradicted = false;
-    if (has_revised_columns_or_bounds(d, table) &&
-        invalid_row_find_computed(d, table, &is_contradicted, err) &&
-        judge_failure(d, table->name, &is_contradicted, err))
+    if (verify_computed(d, table, &is_contradicted, err))
         return err->code;
     return mark_rows(d, table_oid, is_contradicted ? RESULTS_AFFECTED : RESULTS_CURRENT, err);
 }

@@ -70,7 +70,7 @@ static int verify_table(struct ddl *d, const struct cat_object *table, struct er
     int rc = ddl_partition_check_range(d, table, err);
     if (!rc && !is_partitioned(table) && !table->relation->unpopulated &&
         !table->relation->is_foreign)
-        rc = invalid_row_find(d, table, &is_invalid, err);
+        rc = invalid_row_find(d, table, (struct row_condition){ROW_ALL}, &is_invalid, err);
     if (rc || !is_invalid)
         return rc;
     return err_set(err, ERR_CHECK_VIOLATION,

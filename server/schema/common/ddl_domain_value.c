@@ -17,7 +17,7 @@ bool ddl_domain_value_rule(const struct ddl *d, const struct cat_column *column,
          (domain = catalog_domain(d->view, oid)); oid = domain->type->base.domain_oid) {
         for (uint32_t i = 0; i < domain->type->n_constraints; i++) {
             const struct cat_constraint *c = &domain->type->constraints[i];
-            *out = (struct domain_rule){domain, c->check_expr};
+            *out = (struct domain_rule){domain, c->check_expr, c->name};
             if (c->check_expr && c->validated && number-- == 0)
                 return true;
         }

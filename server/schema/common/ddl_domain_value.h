@@ -7,6 +7,7 @@
 struct domain_rule {
     const struct cat_object *domain;
     const char *check; /* The stored check expression, or NULL for NOT NULL. */
+    const char *name;
 };
 
 /* Sets *out to valid check `number` of the domains on which a column is built, counting from 0.

@@ -133,14 +133,10 @@ static int put_generated(struct ddl *d, const struct cat_object *table, const st
     return rc;
 }
 
-/* Appends " OR condition" for each generated column and partition bound. */
-static int put_computed(struct ddl *d, const struct cat_object *table, struct buf *out,
-                        struct err *err)
+static int put_bounds(struct ddl *d, const struct cat_object *table, struct buf *out,
+                      struct err *err)
 {
-    const struct cat_relation *r = table->relation;
     int rc = 0;
-    for (uint32_t i = 0; !rc && i < r->n_columns; i++)
-        rc = put_generated(d, table, &r->columns[i], out, err);
     for (const struct cat_object *parent; !rc && (parent = partition_parent(d->view, table));
          table = parent) {
         struct buf bound = {0};
@@ -171,27 +167,30 @@ static int run_query(struct ddl *d, const struct cat_object *table, const char *
     return rc;
 }
 
-/* One check of the table, or of a column's domain. It is all that a row must satisfy if empty. */
-struct condition {
-    struct domain_rule rule;
-    const struct cat_column *column;
-    bool omits_checks;
-};
-
-static int put_condition(struct ddl *d, const struct cat_object *table, struct condition c,
+static int put_condition(struct ddl *d, const struct cat_object *table, struct row_condition c,
                          struct buf *out, struct err *err)
 {
-    if (c.column)
+    switch (c.kind) {
+    case ROW_CHECK:
+        return put_violation(d, c.check->check_expr, table->oid, out, err);
+    case ROW_DOMAIN:
         return put_domain_violation(d, c.rule, c.column, out, err);
-    if (c.rule.check)
-        return put_violation(d, c.rule.check, table->oid, out, err);
-    if (!c.omits_checks && put_checks(d, table, out, err))
-        return err->code;
-    return put_computed(d, table, out, err);
+    case ROW_GENERATED:
+        return put_generated(d, table, c.column, out, err);
+    case ROW_BOUNDS:
+        return put_bounds(d, table, out, err);
+    case ROW_ALL:
+        break;
+    }
+
+    int rc = put_checks(d, table, out, err);
+    for (uint32_t i = 0; !rc && i < table->relation->n_columns; i++)
+        rc = put_generated(d, table, &table->relation->columns[i], out, err);
+    return rc ? rc : put_bounds(d, table, out, err);
 }
 
-static int find_as_writer(struct ddl *d, const struct cat_object *table, struct condition condition,
-                          bool *is_found, struct err *err)
+int invalid_row_find(struct ddl *d, const struct cat_object *table, struct row_condition condition,
+                     bool *is_found, struct err *err)
 {
     struct buf violations = {0};
     struct writer_settings settings;
@@ -204,29 +203,4 @@ static int find_as_writer(struct ddl *d, const struct cat_object *table, struct 
         rc = run_query(d, table, buf_text(&violations), is_found, err);
     buf_done(&violations);
     return writer_settings_leave(&settings, d, rc, err);
-}
-
-int invalid_row_find(struct ddl *d, const struct cat_object *table, bool *is_found, struct err *err)
-{
-    return find_as_writer(d, table, (struct condition){0}, is_found, err);
-}
-
-int invalid_row_find_computed(struct ddl *d, const struct cat_object *table, bool *is_found,
-                              struct err *err)
-{
-    return find_as_writer(d, table, (struct condition){.omits_checks = true}, is_found, err);
-}
-
-int invalid_row_find_for_check(struct ddl *d, const struct cat_object *table,
-                               const struct cat_constraint *check, bool *is_found, struct err *err)
-{
-    return find_as_writer(d, table, (struct condition){.rule.check = check->check_expr}, is_found,
-                          err);
-}
-
-int invalid_row_find_for_domain(struct ddl *d, const struct cat_object *table,
-                                const struct cat_column *column, struct domain_rule rule,
-                                bool *is_found, struct err *err)
-{
-    return find_as_writer(d, table, (struct condition){rule, column}, is_found, err);
 }

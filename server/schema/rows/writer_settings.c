@@ -137,6 +137,7 @@ int writer_settings_enter(struct writer_settings *w, struct ddl *d, uint32_t pat
     struct buf value = {0};
     int rc = 0;
     w->saved = session_settings_ref(s->settings);
+    s->txn.has_missed_setting = false;
     /* The session's own formats may come from its client, its role or another database. */
     for (int i = 0; !rc && i < SETTING_COUNT; i++) {
         const char *name = setting_info((enum setting)i)->name;
@@ -160,6 +161,15 @@ int writer_settings_leave(struct writer_settings *w, struct ddl *d, int rc, stru
     w->saved = NULL;
     int back = follow_settings(d, rc ? &later : err);
     return rc ? rc : back;
+}
+
+int writer_settings_check_complete(const struct ddl *d, struct err *err)
+{
+    if (!d->s->txn.has_missed_setting)
+        return 0;
+
+    err_set(err, ERR_UNDEFINED_OBJECT, "a function reads a setting that only its writers have");
+    return err_hint(err, "Store it with ALTER DATABASE, or run REINDEX in a session that has it.");
 }
 
 /* ---- SQL text ---- */

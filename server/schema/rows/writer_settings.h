@@ -37,6 +37,9 @@ MUST_CHECK int writer_settings_enter(struct writer_settings *w, struct ddl *d, u
 /* Gives the session its own settings back. Returns `rc` if that is an error. */
 MUST_CHECK int writer_settings_leave(struct writer_settings *w, struct ddl *d, int rc,
                                      struct err *err);
+/* Fails with undefined_object (42704) if an expression has asked for a missing setting since
+ * writer_settings_enter. Other results than the stored ones then prove nothing. */
+MUST_CHECK int writer_settings_check_complete(const struct ddl *d, struct err *err);
 /* Returns `statements` between the SET and RESET commands for these settings. */
 const char *writer_settings_wrap(const struct writer_settings *w, uint32_t path,
                                  const char *statements, struct arena *arena);

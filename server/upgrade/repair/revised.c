@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/catalog_extension.h"
@@ -15,6 +16,7 @@
 struct search {
     struct arena *arena;
     bool has_locale;
+    const struct catalog_view *view; /* If it is set, routines are judged by their text. */
     bool is_found;
 };
 
@@ -60,12 +62,46 @@ static bool may_have_other_collation(const struct search *s, const struct expr *
     return is_named || has_fields || is_name || searches_by_locale;
 }
 
+static bool mentions_change(const struct catalog_view *view, const struct cat_object *routine,
+                            struct intmap *visited)
+{
+    static const char *const words[] = {"quarter", "pow",     "^",      "to_number", "unaccent",
+                                        "hstore",  "collate", "nepali", "turkish"};
+    const char *source = routine ? routine->function->source : NULL;
+    if (!source || intmap_get(visited, routine->oid))
+        return false;
+    intmap_put(visited, routine->oid, visited);
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcasestr(source, words[i]))
+            return true;
+
+    const struct cat_object *other = NULL;
+    for (uint64_t at = 0; (other = catalog_view_next(view, CLASS_PROC, &at));)
+        if (strcasestr(source, other->name) && mentions_change(view, other, visited))
+            return true;
+    return false;
+}
+
+static bool is_suspect_call(const struct search *s, const struct expr *e)
+{
+    struct routine_call call;
+    bool is_call = routine_call_of(e, s->arena, &call);
+    if (!is_call || !s->view)
+        return is_call;
+
+    struct intmap visited;
+    intmap_init(&visited);
+    bool is_suspect = mentions_change(s->view, catalog_view_object(s->view, call.oid), &visited);
+    intmap_done(&visited);
+    return is_suspect;
+}
+
 static bool search_node(const struct expr *e, void *arg, bool *stop)
 {
     /* Any routine that is not inlined counts, because its body is bound only when it runs. */
     struct search *s = arg;
-    struct routine_call call;
-    s->is_found |= routine_call_of(e, s->arena, &call) || may_have_other_collation(s, e) ||
+    s->is_found |= is_suspect_call(s, e) || may_have_other_collation(s, e) ||
                    is_revised_function(e) || may_have_new_stop_words(e);
     *stop = s->is_found;
     return true;
@@ -98,19 +134,21 @@ static bool may_have_other_choices(struct task *task, const struct catalog_view 
     return false;
 }
 
+enum routines : uint8_t { ROUTINES_COUNT, ROUTINES_COUNT_UNLESS_INLINED, ROUTINES_BY_TEXT };
+
 static bool search_text(const struct planner_options *options, const struct cat_object *table,
-                        const char *text, bool inlines)
+                        const char *text, enum routines routines)
 {
     struct arena arena;
     struct binder b;
     arena_init(&arena, NULL);
     bind_init(&b, options, &arena);
-    if (!inlines)
+    if (routines == ROUTINES_COUNT)
         b.inline_call = NULL;
 
     struct expr *e = NULL;
     struct err ignored;
-    struct search s = {.arena = &arena, .has_locale = b.has_locale};
+    struct search s = {&arena, b.has_locale, routines == ROUTINES_BY_TEXT ? options->view : NULL};
     s.is_found =
         bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored) != 0;
     if (!s.is_found)
@@ -126,10 +164,10 @@ bool revised_in_expression(struct task *task, const struct planner_options *opti
         return false;
 
     /* Most expressions end here, without a walk over the catalog. */
-    if (!search_text(options, table, text, false))
+    if (!search_text(options, table, text, ROUTINES_COUNT))
         return may_call_citext(options->view, text);
-    return search_text(options, table, text, true) || has_citext(options->view) ||
-           may_have_other_choices(task, options->view);
+    return search_text(options, table, text, ROUTINES_COUNT_UNLESS_INLINED) ||
+           has_citext(options->view) || may_have_other_choices(task, options->view);
 }
 
 bool revised_in_index(struct task *task, const struct planner_options *options,
@@ -139,4 +177,15 @@ bool revised_in_index(struct task *task, const struct planner_options *options,
     for (uint32_t k = 0; !is_revised && k < index->n_keys; k++)
         is_revised = revised_in_expression(task, options, table, index->keys[k].expr);
     return is_revised;
+}
+
+bool revised_visibly_in_index(const struct planner_options *options, const struct cat_object *table,
+                              const struct cat_index *index)
+{
+    for (uint32_t k = 0; k <= index->n_keys; k++) {
+        const char *text = k < index->n_keys ? index->keys[k].expr : index->predicate;
+        if (text && search_text(options, table, text, ROUTINES_BY_TEXT))
+            return true;
+    }
+    return false;
 }

@@ -19,5 +19,8 @@ bool revised_in_expression(struct task *task, const struct planner_options *opti
                            const struct cat_object *table, const char *text);
 bool revised_in_index(struct task *task, const struct planner_options *options,
                       const struct cat_object *table, const struct cat_index *index);
+/* Suspects a routine only if its text, or that of one that it names, mentions a change. */
+bool revised_visibly_in_index(const struct planner_options *options, const struct cat_object *table,
+                              const struct cat_index *index);
 
 #endif

@@ -35,6 +35,15 @@ CREATE DOMAIN seasoned AS text CONSTRAINT is_seasoned CHECK (current_setting('ap
 CREATE TABLE token (a seasoned CONSTRAINT is_salted CHECK (salted(a) <> ''));
 CREATE UNIQUE INDEX token_salted ON token (salted(a));
 INSERT INTO token VALUES ('a');
+CREATE FUNCTION peppered(a text) RETURNS text IMMUTABLE LANGUAGE sql AS $$SELECT current_setting('app.salt', true) || a$$;
+CREATE FUNCTION spiced(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN public.peppered(a); END$$;
+CREATE UNIQUE INDEX token_spiced ON token (spiced(a));
+CREATE FUNCTION quartered(l interval) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN extract(quarter FROM l); END$$;
+CREATE FUNCTION cured(l interval) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN public.salted(public.quartered(l)); END$$;
+CREATE TABLE ham (length interval, a text GENERATED ALWAYS AS (salted('a')) STORED,
+    quarter int GENERATED ALWAYS AS (extract(quarter FROM length)) STORED);
+CREATE UNIQUE INDEX ham_cured ON ham (cured(length));
+INSERT INTO ham VALUES ('-1 month');
 CREATE TABLE twin AS SELECT unnest('{a,A}'::text[]) AS a;
 CREATE TABLE held (length interval);
 CREATE UNIQUE INDEX held_quarter ON held (extract(quarter FROM length));
@@ -92,6 +101,7 @@ check_mixed_keys() {
     printf '%s\n' '\q' >&7
     eventually is_refused held
     check 'an index that cannot be evaluated takes rows' '' "$(q "SET app.salt = 's'; INSERT INTO token VALUES ('b')")"
+    eventually is_refused ham
 
     # The lock keeps the comparison from finding the key first.
     conflict="INSERT INTO seat VALUES ('1 month') ON CONFLICT (extract(quarter FROM length))"
@@ -156,6 +166,12 @@ has_verified_domains() { q "SELECT conname FROM pg_constraint WHERE NOT convalid
 eventually has_verified_domains
 check 'checks that cannot be evaluated stay valid' 2 \
     "$(q "SELECT count(*) FROM pg_constraint WHERE convalidated AND conname IN ('is_seasoned', 'is_salted')")"
+eventually grep -aq 'stale_index_failed.*token_spiced' "$DIR"/nodes/*.log
+check 'no rebuild stores keys that lack a setting' 1 "$(q "SET app.salt = 's'; BEGIN; DROP INDEX token_salted;
+    INSERT INTO token VALUES ('a'); ROLLBACK" | grep -c 'violates unique constraint "token_spiced"')"
+is_reported() { q 'SELECT cairn_status()' | grep -o "table $1 of"; }
+q "SET app.salt = 's'; REINDEX TABLE token; REINDEX TABLE ham"
+eventually is_reported ham
 check 'their table is not reported' 0 "$(q 'SELECT cairn_status()' | grep -c 'table token of')"
 eventually sql "$(node_url 1)" -c "BEGIN; INSERT INTO seat VALUES ('1 month'); ROLLBACK"
 check 'a failed build is not repeated' f "$(q "SELECT indisvalid FROM pg_index WHERE indexrelid = 'twin_lower'::regclass")"

@@ -94,7 +94,7 @@ is_refused() { q "BEGIN; INSERT INTO slot VALUES ('-1 month'); ROLLBACK" | grep 
 eventually is_refused
 check 'an outdated key causes no conflict' '' "$(q "BEGIN; INSERT INTO slot VALUES ('1 month')
     ON CONFLICT (extract(quarter FROM length)) DO UPDATE SET length = NULL RETURNING length IS NULL; ROLLBACK" | grep -x t)"
-[ "$old_level" -lt 15 ] || check 'the check names a violated domain' 1 "$(status check delay 2>&1 | grep -c 'a check of domain lapse')"
+[ "$old_level" -lt 15 ] || check 'the check names a violated domain' 'check is_ahead, skipped is_divisor' "$(findings delay)"
 check 'a unique index whose keys agree takes rows' '' "$(q 'INSERT INTO code VALUES (2)')"
 
 eventually status upgrade finalize --wait
