@@ -169,7 +169,7 @@ int notify_before_commit(struct task *task, struct session *s, struct err *err)
         **link = (struct notify_part){.txn = txn, .id = txn->id};
 
         buf_reset(&notes);
-        notify_codec_begin(&notes, &txn->id, s->db_oid, s->pid);
+        notify_codec_begin(&notes, &(struct notes){txn->id, txn->clock, s->db_oid, s->pid});
         first = write_notes(task, first, &seen, &notes);
         rc = relay_intend(task, s->node, txn, &notes, err);
     }

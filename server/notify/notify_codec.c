@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { NOTES_VERSION = 1 };
+enum { NOTES_VERSION = 1, NOTES_WITH_CLOCK = 2 };
 
 void notify_codec_put_id(struct buf *out, const struct kv_txn_id *id)
 {
@@ -20,15 +20,20 @@ struct kv_txn_id notify_codec_take_id(struct buf_reader *in)
     id.gateway = buf_take_le32(in);
     id.boot_epoch = buf_take_le32(in);
     id.number = buf_take_le64(in);
-    in->bad |= version != NOTES_VERSION;
+    in->bad |= version != NOTES_VERSION && version != NOTES_WITH_CLOCK;
     return id;
 }
 
-void notify_codec_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid)
+void notify_codec_begin(struct buf *out, const struct notes *header)
 {
-    notify_codec_put_id(out, id);
-    buf_put_le32(out, db_oid);
-    buf_put_le32(out, pid);
+    size_t start = out->len;
+    notify_codec_put_id(out, &header->id);
+    if (header->clock) {
+        out->data[start] = NOTES_WITH_CLOCK;
+        buf_put_le64(out, header->clock);
+    }
+    buf_put_le32(out, header->db_oid);
+    buf_put_le32(out, header->pid);
 }
 
 void notify_codec_add(struct buf *out, const char *channel, const char *payload)
@@ -49,6 +54,10 @@ int notify_codec_decode(const uint8_t *data, size_t len, struct notes *out, stru
 {
     struct buf_reader in = buf_reader_of(data, len);
     struct notes notes = {.id = notify_codec_take_id(&in), .end = (const char *)data + len};
+    if (!in.bad && data[0] == NOTES_WITH_CLOCK) {
+        notes.clock = buf_take_le64(&in);
+        in.bad |= !notes.clock;
+    }
     notes.db_oid = buf_take_le32(&in);
     notes.pid = buf_take_le32(&in);
     notes.at = in.bad || len > NOTIFY_MESSAGE_BYTES_MAX ? NULL : (const char *)in.at;

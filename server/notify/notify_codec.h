@@ -9,6 +9,7 @@
  *     21      u32 PID of the sender
  *     25      channel NUL payload NUL, repeated for each notification
  *
+ * Version 2 has the sender's clock, a u64, at offset 17, and the other fields follow it.
  * The first 17 bytes also identify the transaction in other messages.
  */
 #ifndef CAIRN_SERVER_NOTIFY_NOTIFY_CODEC_H
@@ -25,6 +26,7 @@ enum {
 
 struct notes {
     struct kv_txn_id id;
+    hlc_time clock; /* It is 0 in version 1. */
     uint32_t db_oid, pid;
     /* The part of the decoded bytes that notify_codec_next has not returned yet. */
     const char *at, *end;
@@ -34,7 +36,7 @@ void notify_codec_put_id(struct buf *out, const struct kv_txn_id *id);
 /* Reads a transaction ID. Sets in->bad if it is truncated or has an unknown version. */
 struct kv_txn_id notify_codec_take_id(struct buf_reader *in);
 
-void notify_codec_begin(struct buf *out, const struct kv_txn_id *id, uint32_t db_oid, uint32_t pid);
+void notify_codec_begin(struct buf *out, const struct notes *header);
 void notify_codec_add(struct buf *out, const char *channel, const char *payload);
 /* Validates a whole message and sets up *out to iterate over it. Fails with protocol_violation
  * (08P01) if the message is malformed. */

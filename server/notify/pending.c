@@ -28,7 +28,8 @@ struct held_txn {
     struct notes notes;
     struct notify_message *message;
     size_t bytes; /* The total memory that this entry uses. */
-    uint64_t number;
+    uint64_t arrival, number;
+    hlc_time position;
     mono_ns since;
     bool is_early, ended, in_doubt, aborted;
     /* The number of cores that have not delivered the transaction's notifications yet. */
@@ -78,7 +79,7 @@ static struct held_txn *find_txn(struct held *h, const struct kv_txn_id *id)
 }
 
 int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_early, mono_ns now,
-                       struct err *err)
+                       hlc_time *position, struct err *err)
 {
     size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
     struct held_txn *t = mem_budget_zalloc(BUDGET_NOTIFICATIONS, 1, own);
@@ -88,13 +89,17 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_
     t->is_early = is_early;
     int rc = notify_codec_decode(t->message->data, len, &t->notes, err);
     lock_take(&h->lock);
-    bool is_new = !rc && !find_txn(h, &t->notes.id);
+    const struct held_txn *known = rc ? NULL : find_txn(h, &t->notes.id);
+    bool is_new = !rc && !known;
     bool fits = has_room(h, t->bytes);
     if (is_new && fits) {
         h->bytes += t->bytes;
-        t->number = ++h->last_number;
+        t->arrival = ++h->last_arrival;
+        t->position = (t->notes.clock > h->last_position ? t->notes.clock : h->last_position) + 1;
+        h->last_position = t->position;
         list_push_back(&h->queue, &t->link);
     }
+    *position = known ? known->position : t->position;
     lock_give(&h->lock);
     if (!is_new || !fits)
         free_txn(t);
@@ -140,15 +145,15 @@ static void deliver_inbox(struct task *task, void *arg)
  * that aborted. Returns true if the cores have new work. The caller must hold h->lock. */
 static bool release_ended(struct held *h)
 {
-    bool any = false;
+    bool any = h->waiter_count != 0;
     for (struct held_txn *t; (t = first_txn(h)) && t->ended;) {
         list_remove(&t->link);
         if (t->aborted) {
-            any |= h->waiter_count != 0;
             release_txn(h, t);
             continue;
         }
         any = true;
+        t->number = ++h->last_number;
         t->n_left = h->runtime->core_count;
         for (uint32_t i = 0; i < t->n_left; i++) {
             t->copies[i].txn = t;
@@ -156,6 +161,44 @@ static bool release_ended(struct held *h)
         }
     }
     return any;
+}
+
+/* Releases h->lock, which the caller must hold. */
+static void deliver_ended(struct task *task, struct held *h)
+{
+    bool any = release_ended(h);
+    lock_give(&h->lock);
+    for (uint32_t i = 0; any && i < h->runtime->core_count; i++)
+        core_call(task, h->runtime->cores[i], TASK_TXN, deliver_inbox, h);
+}
+
+static bool is_ahead(const struct held_txn *a, const struct held_txn *b)
+{
+    const struct kv_txn_id *x = &a->notes.id;
+    const struct kv_txn_id *y = &b->notes.id;
+    if (a->position != b->position)
+        return a->position < b->position;
+    return x->gateway != y->gateway ? x->gateway < y->gateway : x->number < y->number;
+}
+
+void notify_pending_place(struct task *task, struct held *h, const struct kv_txn_id *id,
+                          hlc_time position)
+{
+    lock_take(&h->lock);
+    struct held_txn *t = find_txn(h, id);
+    h->last_position = position > h->last_position ? position : h->last_position;
+    if (!t || t->ended || position <= t->position) {
+        lock_give(&h->lock);
+        return;
+    }
+
+    struct list_node *next = t->link.next;
+    t->position = position;
+    while (next != &h->queue.head && is_ahead(container_of(next, struct held_txn, link), t))
+        next = next->next;
+    list_remove(&t->link);
+    list_insert_before(next, &t->link);
+    deliver_ended(task, h);
 }
 
 void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_id *id,
@@ -168,10 +211,7 @@ void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_i
         t->aborted = outcome == NOTIFY_ABORTED;
         t->in_doubt = outcome == NOTIFY_UNKNOWN;
     }
-    bool any = release_ended(h);
-    lock_give(&h->lock);
-    for (uint32_t i = 0; any && i < h->runtime->core_count; i++)
-        core_call(task, h->runtime->cores[i], TASK_TXN, deliver_inbox, h);
+    deliver_ended(task, h);
 }
 
 /* Long messages are not searched, because the caller holds h->lock. */
@@ -192,43 +232,63 @@ static bool concerns(const struct held_txn *t, const struct subscriber *l)
     return false;
 }
 
-/* Returns the number of the first transaction that the core has yet to deliver, or UINT64_MAX. The
- * caller must hold h->lock. */
-static uint64_t find_first_undelivered(const struct held *h, const struct notify_queue_core *core)
+/* Returns the number of the first released transaction that the core has yet to deliver, or
+ * UINT64_MAX. The caller must hold h->lock. */
+static uint64_t find_first_undelivered(const struct notify_queue_core *core)
 {
     const struct list_node *first = list_first(&core->inbox);
     if (core->giving)
         return core->giving;
-    if (first)
-        return container_of(first, struct held_copy, link)->txn->number;
-    return first_txn(h) ? first_txn(h)->number : UINT64_MAX;
+    return first ? container_of(first, struct held_copy, link)->txn->number : UINT64_MAX;
 }
 
-void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
-                          const struct kv_txn_id *own, node_id self)
+/* Returns whether the queue has a transaction that notify_pending_await waits for. The caller must
+ * hold h->lock. */
+static bool has_awaited(struct held *h, const struct subscriber *l, const struct kv_txn_id *own,
+                        node_id self, uint64_t last_arrival)
 {
-    struct notify_queue_core *core = &h->cores[task->core->index];
-    lock_take(&h->lock);
-    uint64_t last = first_txn(h) ? first_txn(h)->number - 1 : h->last_number;
     bool follows_early = false;
     list_each(struct held_txn, t, &h->queue, link)
     {
         if (own && memcmp(&t->notes.id, own, sizeof *own) == 0)
             break;
+        if (t->arrival > last_arrival)
+            continue;
+
         follows_early |= t->is_early;
         /* A session of this node records its outcome here before it answers its client. */
         bool may_be_answered = t->ended ? !t->aborted : t->is_early && t->notes.id.gateway != self;
         bool is_listeners_own = l && t->notes.id.gateway == self && t->notes.pid == l->session->pid;
         if ((follows_early || is_listeners_own) && may_be_answered && concerns(t, l))
-            last = t->number;
+            return true;
     }
+    return false;
+}
+
+/* The caller must hold h->lock. Returns false if the task is canceled. */
+static bool await_change(struct task *task, struct held *h)
+{
     h->waiter_count++;
-    for (bool is_canceled = false; !is_canceled && find_first_undelivered(h, core) <= last;) {
-        lock_give(&h->lock);
-        is_canceled = wait_queue_wait(task, &core->changed, TASK_FOREVER) == PARK_CANCELED;
-        lock_take(&h->lock);
-    }
+    lock_give(&h->lock);
+    bool is_canceled =
+        wait_queue_wait(task, &h->cores[task->core->index].changed, TASK_FOREVER) == PARK_CANCELED;
+    lock_take(&h->lock);
     h->waiter_count--;
+    return !is_canceled;
+}
+
+void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
+                          const struct kv_txn_id *own, node_id self)
+{
+    lock_take(&h->lock);
+    uint64_t last_arrival = h->last_arrival;
+    bool goes_on = true;
+    while (goes_on && has_awaited(h, l, own, self, last_arrival))
+        goes_on = await_change(task, h);
+
+    uint64_t last = h->last_number;
+    while (goes_on && find_first_undelivered(&h->cores[task->core->index]) <= last)
+        goes_on = await_change(task, h);
     lock_give(&h->lock);
 }
 

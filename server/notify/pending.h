@@ -1,10 +1,14 @@
 /* pending.h: a node's queue of transactions whose notifications it has received but not yet
- * delivered, in order of arrival.
+ * delivered, in an order on which all nodes agree (Skeen's atomic multicast).
  *
- * A transaction's notifications are delivered once it has committed and all transactions ahead of
- * it have ended. The notifications arrived (in an INTENT message) while the transaction still held
- * its locks, so any transaction that depends on it is behind it in the queue. Any core may call
- * these functions.
+ * N1. A node proposes a position for an arriving transaction, above all that it has proposed or
+ *     learned, and above the sender's clock.
+ * N2. The final position is the highest proposal. The sender's clock reaches it before the commit,
+ *     so a dependent transaction comes later, whichever nodes have listeners by then.
+ * N3. A transaction is delivered once it has committed and all that are ahead of it have ended.
+ *     A position only rises, so none can move ahead of it afterward.
+ *
+ * tests/model/notify_explorer.c checks these rules. Any core may call these functions.
  */
 #ifndef CAIRN_SERVER_NOTIFY_PENDING_H
 #define CAIRN_SERVER_NOTIFY_PENDING_H
@@ -29,16 +33,21 @@ struct held {
     struct lock lock;
     struct list queue;
     uint64_t bytes;
-    uint64_t last_number;  /* Transactions are numbered in order of arrival. */
-    uint32_t waiter_count; /* The sessions in notify_pending_await. */
+    hlc_time last_position;
+    uint64_t last_arrival, last_number; /* They count the arrived and the released transactions. */
+    uint32_t waiter_count;              /* The sessions in notify_pending_await. */
 };
 
 void notify_pending_init(struct held *h, struct runtime *runtime);
 void notify_pending_done(struct held *h);
-/* Queues a transaction's notifications, given in the format of notify_codec.h. Does nothing if the
- * transaction is already queued. Fails with program_limit_exceeded (54000) if the queue is full. */
+/* Queues a transaction's notifications, given in the format of notify_codec.h. Sets *position
+ * to the node's proposal, also if the transaction is already queued. Fails with
+ * program_limit_exceeded (54000) if the queue is full. */
 int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_early, mono_ns now,
-                       struct err *err) MUST_CHECK;
+                       hlc_time *position, struct err *err) MUST_CHECK;
+/* Moves a transaction to its final position, and delivers whatever that unblocks. */
+void notify_pending_place(struct task *task, struct held *h, const struct kv_txn_id *id,
+                          hlc_time position);
 /* Records a transaction's outcome and delivers whatever that unblocks. Does nothing if the
  * transaction is not queued or has already ended. */
 void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_id *id,

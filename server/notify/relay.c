@@ -62,11 +62,11 @@ static int note_listener(struct task *task, struct notify_node *n, node_id at, s
 }
 
 static int take_intent(struct notify_node *n, const uint8_t *notes, size_t len, bool is_early,
-                       uint8_t *answer, struct err *err)
+                       uint8_t *answer, hlc_time *position, struct err *err)
 {
     *answer = atomic_load(&n->n_listeners) ? INTENT_HELD : INTENT_NOBODY;
     mono_ns now = env_mono_ns(n->node->env);
-    int rc = *answer ? notify_pending_add(&n->held, notes, len, is_early, now, err) : 0;
+    int rc = *answer ? notify_pending_add(&n->held, notes, len, is_early, now, position, err) : 0;
     if (rc != ERR_PROGRAM_LIMIT_EXCEEDED)
         return rc;
     *answer = INTENT_NO_ROOM;
@@ -87,11 +87,16 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
     uint8_t answer = 0, outcome = in->method == METHOD_OUTCOME ? buf_take_u8(&msg) : 0;
     if (msg.bad || !out || !node_id_is_valid(id.gateway) || outcome > NOTIFY_UNKNOWN)
         return refuse_message(err);
+
     int rc = 0;
+    hlc_time position = 0;
+    if (in->method == METHOD_OUTCOME && buf_reader_left(&msg))
+        notify_pending_place(task, &n->held, &id, buf_take_le64(&msg));
     if (in->method == METHOD_LISTENS)
         rc = note_listener(task, n, id.gateway, err);
     else if (in->method == METHOD_INTENT || in->method == METHOD_EARLY_INTENT)
-        rc = take_intent(n, in->msg, in->msg_len, in->method == METHOD_EARLY_INTENT, &answer, err);
+        rc = take_intent(n, in->msg, in->msg_len, in->method == METHOD_EARLY_INTENT, &answer,
+                         &position, err);
     else if (in->method == METHOD_OUTCOME)
         notify_pending_end(task, &n->held, &id, (enum notify_outcome)outcome);
     /* This is an IS_OPEN request, which asks whether a transaction is still committing. The boot
@@ -101,6 +106,8 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         answer =
             is_open(n, id.number, id.number) && id.boot_epoch == store_boot_epoch(n->node->store);
     buf_put_u8(&out->msg, answer);
+    if (position)
+        buf_put_le64(&out->msg, position);
     return rc;
 }
 
@@ -144,6 +151,7 @@ struct broadcast {
      * whose notification queue is full. */
     struct node_set nobody, no_room;
     struct node_set unreached;
+    hlc_time position; /* The highest proposal. */
 };
 
 static void send_to_one(struct task *task, void *arg)
@@ -163,6 +171,8 @@ static void send_to_one(struct task *task, void *arg)
         t->nobody = node_set_union(t->nobody, to);
     else if (answer.len && answer.data[0] == INTENT_NO_ROOM)
         t->no_room = node_set_union(t->no_room, to);
+    else if (answer.len > sizeof t->position && load_le64(answer.data + 1) > t->position)
+        t->position = load_le64(answer.data + 1);
     buf_done(&answer);
 }
 
@@ -184,6 +194,9 @@ struct relay_txn *relay_begin(struct sql_node *node)
     struct relay_txn *t = mem_alloc(sizeof *t);
     *t = (struct relay_txn){.node = node,
                             .id = {store_node_id(node->store), store_boot_epoch(node->store)}};
+    if (store_level(node->store) >= NOTIFY_ORDER_LEVEL)
+        t->clock = hlc_now(store_hlc(node->store));
+
     lock_take(&n->lock);
     t->id.number = ++n->last_number;
     list_push_back(&n->open, &t->link);
@@ -230,13 +243,18 @@ int relay_intend(struct task *task, struct sql_node *node, struct relay_txn *t,
         return rc;
     struct node_set listening = find_listening_nodes(n, &n_listens);
     t->is_early = should_answer_early(node->store, listening);
-    if (take_intent(n, notes->data, notes->len, t->is_early, &here, err))
+    if (take_intent(n, notes->data, notes->len, t->is_early, &here, &t->position, err))
         return err->code;
     struct broadcast all = {node, t->is_early ? METHOD_EARLY_INTENT : METHOD_INTENT, notes,
-                            .left = listening};
+                            .left = listening, .position = t->position};
     t->told = all.left;
     rc = send_to_all(task, &all, err);
     t->told = node_set_minus(t->told, all.nobody);
+    t->position = t->clock ? all.position : 0;
+    notify_pending_place(task, &n->held, &t->id, t->position);
+    if (!rc && hlc_merge(store_hlc(node->store), t->position) != HLC_OK)
+        rc = err_set(err, ERR_CANNOT_CONNECT_NOW, "the clock of a node with listeners is ahead");
+
     lock_take(&n->lock);
     /* Trust the replies that reported no listeners only if no node has announced a listener since,
      * because they could predate the announcement. */
@@ -262,6 +280,7 @@ static void send_outcome(struct task *task, void *take_txn)
     struct err err;
     notify_codec_put_id(&msg, &t->id);
     buf_put_u8(&msg, (uint8_t)t->outcome);
+    buf_put_le64(&msg, t->position);
     task_mask(task);
     /* A node that was not reached will ask whether the transaction is still committing (IS_OPEN),
      * and then treat its outcome as unknown. */

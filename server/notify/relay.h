@@ -2,8 +2,9 @@
  *
  *     LISTENS  node               The node has a listener. The reply is sent once the committing
  *                                 transactions that may have skipped that node have ended.
- *     INTENT   notifications      See notify_codec.h. The reply is an enum intent_answer.
- *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome.
+ *     INTENT   notifications      See notify_codec.h. The reply is an enum intent_answer, and a
+ *                                 le64 with the proposed position (pending.h).
+ *     OUTCOME  transaction, u8    The u8 is an enum notify_outcome. The final position follows.
  *     IS_OPEN  transaction        The reply is a u8, true if its node will still send OUTCOME.
  *
  * EARLY_INTENT replaces INTENT if the sender will answer its client
@@ -26,6 +27,8 @@ struct relay_txn {
     struct list_node link;
     struct sql_node *node;
     struct kv_txn_id id;
+    hlc_time clock; /* For its notifications. It is 0 until the upgrade is finalized. */
+    hlc_time position;
     enum notify_outcome outcome;
     bool is_early;        /* It has sent EARLY_INTENT. */
     struct node_set told; /* The nodes that may have queued the transaction's notifications. */

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *channel, *payload;
     if (notify_codec_decode(data, size, &notes, &err))
         return 0;
-    notify_codec_begin(&again, &notes.id, notes.db_oid, notes.pid);
+    notify_codec_begin(&again, &notes);
     while (notify_codec_next(&notes, &channel, &payload)) {
         assert(*channel && strlen(channel) <= NOTIFY_CHANNEL_MAX);
         notify_codec_add(&again, channel, payload);
@@ -28,7 +28,7 @@ void fuzz_draw(struct prng *prng, struct buf *out)
 {
     static const char text[] = "0123456789012345678901234567890123456789012345678901234567890123";
     struct kv_txn_id id = {.gateway = 1, .boot_epoch = 2, .number = prng_next(prng)};
-    notify_codec_begin(out, &id, 5, 7);
+    notify_codec_begin(out, &(struct notes){id, id.number, 5, 7});
     for (uint64_t n = prng_below(prng, 4); n > 0; n--)
         notify_codec_add(out, text + prng_below(prng, sizeof text),
                          text + prng_below(prng, sizeof text));

@@ -49,6 +49,16 @@ for sender in $senders; do wait "$sender"; done
 check "in order at node 1" "$(seq 60 | tr '\n' ' ')" "$(heard 3)"
 check "in order at node 2" "$(seq 60 | tr '\n' ' ')" "$(heard 4)"
 
+# Independent transactions arrive in one order too.
+senders=
+for node in 1 2 3; do
+    seq 200 | sed "s/.*/NOTIFY c, '$node-&';/" | on "$node" &
+    senders="$senders $!"
+done
+for sender in $senders; do wait "$sender"; done
+first=$(heard 3)
+check "both listeners have one order" "600 $first" "$(echo "$first" | wc -w) $(heard 4)"
+
 kill_node 1
 exec 3>&-
 on 3 -c "NOTIFY c, 'without 1'"
