@@ -620,6 +620,23 @@ static int send_reply(struct task *task, struct pg_conn *c, struct err *err)
     return 0;
 }
 
+/* A query has the snapshot of its Bind message. Usually its Execute follows at once, and takes the
+ * snapshot more cheaply. Otherwise the portal is opened before anything else can happen. */
+static void open_bound_portal(struct task *task, struct pg_conn *c, char type,
+                              struct buf_reader body)
+{
+    const char *name = session_bound_name(c->session);
+    if (!name || type == 'D' || (type == 'S' && !txn_in_block(c->session)))
+        return;
+    if (type == 'E' && strcmp(take_text(&body), name) == 0)
+        return;
+
+    struct err failure;
+    if (session_open_bound(task, c->session, &failure))
+        fail_extended(task, c, &failure);
+    session_message_end(c->session, false);
+}
+
 int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_reader *body,
                    bool *over, struct err *err)
 {
@@ -628,6 +645,8 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
         *over = true;
         return 0;
     }
+    if (!c->skipping)
+        open_bound_portal(task, c, type, *body);
     if (c->skipping && type != 'S')
         return 0;
     switch (type) {

@@ -38,6 +38,7 @@ void txn_enter(struct session *s, bool implicit_block)
 
     t->read_only |= sql_node_is_in_recovery(s->node);
     transaction_timeout_update(s);
+    implicit_block |= t->pipelined && s->settings->env.pg_version >= PG_18;
     if (implicit_block && t->block == TXN_NONE)
         t->block = TXN_IMPLICIT;
 }

@@ -51,9 +51,10 @@ struct session_txn {
     uint64_t txid;                              /* session_txid.h; 0 until it is asked for */
     uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
     struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
-    bool reads_latest;       /* statements see all that is committed, under any isolation */
-    bool has_missed_setting; /* current_setting has returned NULL. */
-    bool tables_only;        /* an index is younger than its snapshot: plans do without */
+    struct portal *bound_portal; /* The last Bind's query, until it has a snapshot, or NULL. */
+    bool reads_latest;           /* statements see all that is committed, under any isolation */
+    bool has_missed_setting;     /* current_setting has returned NULL. */
+    bool tables_only;            /* an index is younger than its snapshot: plans do without */
     /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
      * it calls do not get planner_options.validates_rows. */
     uint32_t validation_depth;

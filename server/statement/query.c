@@ -494,6 +494,15 @@ static int read_params(struct session *s, struct portal *p, const struct session
     return 0;
 }
 
+/* Any other statement takes its snapshot when it is executed, also in PostgreSQL. */
+static bool is_query(const struct cached_plan *plan)
+{
+    bool writes = plan->command != PLAN_SELECT;
+    for (uint32_t i = 0; !(plan->flags & PLAN_READ_ONLY) && i < plan->n_depends; i++)
+        writes |= plan->locks[i] >= KV_ROW_EXCLUSIVE;
+    return !writes;
+}
+
 static int bind_portal(struct task *task, struct session *s, struct prepared *pr,
                        const struct session_bind *b, struct err *err)
 {
@@ -528,6 +537,7 @@ static int bind_portal(struct task *task, struct session *s, struct prepared *pr
         return rc;
     }
     portal_set_formats(p, shape, b->result_formats, b->n_result_formats);
+    s->txn.bound_portal = p->plan && is_query(p->plan) ? p : NULL;
     return 0;
 }
 
@@ -677,19 +687,46 @@ static void choose_cursor_plan(struct prepared *pr, bool for_cursor)
 /* The client may write between two fetches, and a later lookup in a foreign table would see that.
  * Such a query therefore gets the plan of a cursor, which reads the table once. So does one whose
  * index condition must not follow a SET between two fetches. */
+static bool needs_cursor_plan(const struct session *s, const struct portal *p)
+{
+    if (p->state != PORTAL_NEW || p->stores || !p->name || !p->prepared || p->prepared->for_cursor)
+        return false;
+    return p->plan->flags & PLAN_RECHECKS_SETTINGS || may_read_foreign_table(s, p->plan);
+}
+
 static int run_part(struct task *task, struct session *s, struct portal *p,
                     struct row_target *target, struct err *err)
 {
-    if (p->state != PORTAL_NEW || p->stores || !p->name || !p->prepared || p->prepared->for_cursor)
-        return portal_run_retrying(task, s, p, target, false, err);
-
-    bool must_keep_condition = p->plan->flags & PLAN_RECHECKS_SETTINGS;
-    if (!must_keep_condition && !may_read_foreign_table(s, p->plan))
+    if (!needs_cursor_plan(s, p))
         return portal_run_retrying(task, s, p, target, false, err);
 
     choose_cursor_plan(p->prepared, true);
     int rc = portal_run_retrying(task, s, p, target, false, err);
     choose_cursor_plan(p->prepared, false);
+    return rc;
+}
+
+const char *session_bound_name(const struct session *s)
+{
+    return s->txn.bound_portal ? s->txn.bound_portal->name : NULL;
+}
+
+int session_open_bound(struct task *task, struct session *s, struct err *err)
+{
+    struct portal *p = s->txn.bound_portal;
+    s->txn.bound_portal = NULL;
+    session_message_begin(task, s, NULL, 0);
+
+    bool replans = needs_cursor_plan(s, p);
+    if (replans)
+        choose_cursor_plan(p->prepared, true);
+    int rc = portal_open_waiting(task, s, p, err);
+    if (replans)
+        choose_cursor_plan(p->prepared, false);
+
+    p->is_opened_early = true;
+    if (rc)
+        portal_drop(task, s, p);
     return rc;
 }
 
@@ -771,8 +808,10 @@ int session_execute(struct task *task, struct session *s, const char *name, uint
     s->query = p->query;
     struct prepared *pr = p->prepared ? prepared_ref(p->prepared) : NULL;
     lock_wait_log_begin(s);
-    if (pr && p->state == PORTAL_NEW)
+    if (pr && (p->state == PORTAL_NEW || p->is_opened_early))
         log_statement_prepared(task, s, pr);
+    p->is_opened_early = false;
+    s->txn.bound_portal = NULL;
     int rc = execute_portal(task, s, p, rows_max, last, err);
     if (!pr || s->query != pr->whole)
         s->query = NULL; /* The text belonged to the portal, which may be gone. */

@@ -86,6 +86,10 @@ int session_describe_portal(struct task *task, struct session *s, const char *na
 int session_execute(struct task *task, struct session *s, const char *name, uint64_t rows_max,
                     bool last, struct err *err) MUST_CHECK;
 void session_close_statement(struct session *s, const char *name);
+/* Returns the name of the last bound query if that has no snapshot yet, or NULL. */
+const char *session_bound_name(const struct session *s);
+/* Opens that portal. */
+int session_open_bound(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void session_close_portal(struct task *task, struct session *s, const char *name);
 /* Handles a Sync message, which ends the implicit transaction. */
 int session_sync(struct task *task, struct session *s, struct err *err) MUST_CHECK;

@@ -161,6 +161,8 @@ void portal_release_run(struct task *task, struct portal *p)
 /* Releases everything outside the portal's arena. A second call does nothing. */
 static void release_portal(struct task *task, struct session *s, struct portal *p)
 {
+    if (s->txn.bound_portal == p)
+        s->txn.bound_portal = NULL;
     portal_drop_stored(task, p);
     portal_key_release(p);
     portal_release_run(task, p);
