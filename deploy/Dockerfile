@@ -19,7 +19,7 @@ RUN deploy/image/rootfs.sh build/release /image
 FROM scratch
 COPY --from=build /image/root/ /
 COPY --from=build --chown=7432:7432 /image/volumes/ /var/lib/
-ENV PATH=/usr/local/bin:/usr/bin LANG=C.UTF-8
+ENV PATH=/usr/local/bin:/usr/bin LANG=en_US.utf8
 # Kubernetes accepts only a numeric user under runAsNonRoot.
 USER 7432:7432
 WORKDIR /var/lib/cairn

@@ -89,6 +89,7 @@ copy_data() {
     # Debian package, and not those that were added to this machine.
     dpkg-query -L proj-data | grep '^/usr/share/proj/.' | xargs install -D -m 644 -t "$ROOT/usr/share/proj"
     install -d "$ROOT"/usr/share/{cairn,postgresql}
+    localedef --no-archive --prefix "$ROOT" -i en_US -f UTF-8 en_US.utf8
     awk -f "$HERE/date_orders.awk" /usr/share/i18n/locales/*_* | sort >"$ROOT/usr/share/cairn/date-orders"
     grep -v ^include_dir "$HERE/../cairnd.conf" >"$ROOT/usr/share/postgresql/postgresql.conf.sample"
     # cairnd loads OpenLDAP's library at first use. It is in the image because libpq needs it too.

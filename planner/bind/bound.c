@@ -84,7 +84,7 @@ static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)
     uint32_t oid = collation_named(a->opt->view, schema, name);
     struct collation stand_in;
     struct err absent;
-    /* Older nodes do not know the names of libc locales. */
+    /* A later collation could hide an alias such as "C.utf8". */
     if (!oid && !collation_find(a->opt->view, schema, name, &oid, &absent) &&
         collation_get(a->opt->view, oid, &stand_in))
         c->name = ast_name_list(a->arena, NULL, arena_strdup(a->arena, stand_in.name));

@@ -34,9 +34,12 @@ static const struct builtin builtins[] = {
 };
 enum { N_BUILTINS = sizeof builtins / sizeof *builtins };
 static const char icu_suffix[] = "-x-icu";
+static const char upper_letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+
+static uint32_t find_libc_locale(const char *name);
 
 #define AFTER_15(oid, name, locale, is_builtin)                                                    \
-    {oid, OID_PG_CATALOG, OID_ROLE_CAIRN, name, locale, NULL, true, is_builtin}
+    {oid, OID_PG_CATALOG, OID_ROLE_CAIRN, name, locale, NULL, "", true, is_builtin}
 static const struct collation after_15[] = {
     AFTER_15(COLLATION_PG_C_UTF8, "pg_c_utf8", "C.UTF-8", true),
     AFTER_15(COLLATION_PG_UNICODE_FAST, "pg_unicode_fast", "PG_UNICODE_FAST", true),
@@ -83,6 +86,22 @@ static void describe_builtin(const struct builtin *b, struct collation *out)
              collation_is_icu(b->oid) ? icu_suffix : "");
 }
 
+/* Returns false if the tag has no country, or is not the one that a libc name selects. */
+static bool describe_twin(const struct builtin *b, struct collation *out)
+{
+    const char *country = strrchr(b->tag, '-');
+    if (!country || strlen(country) != strlen("-US") || strspn(country + 1, upper_letters) != 2)
+        return false;
+
+    describe_builtin(b, out);
+    out->oid |= COLLATION_LIBC;
+    (void)snprintf(out->name, sizeof out->name, "%.*s_%s.utf8", (int)strcspn(b->tag, "-"), b->tag,
+                   country + 1);
+    memcpy(out->libc, out->name, sizeof out->libc);
+    bool has_script = country != strchr(b->tag, '-');
+    return !has_script || find_libc_locale(out->name) == b->oid;
+}
+
 static void describe_stored(const struct cat_object *obj, struct collation *out)
 {
     const char *locale = cat_attribute(obj, "locale"), *exact = cat_attribute(obj, "deterministic");
@@ -95,6 +114,8 @@ static void describe_stored(const struct cat_object *obj, struct collation *out)
                               .has_builtin_provider = cat_attribute(obj, "builtin") != NULL,
                               .object = obj};
     snprintf(out->name, sizeof out->name, "%s", obj->name);
+    if (cat_attribute(obj, "libc"))
+        (void)snprintf(out->libc, sizeof out->libc, "%s", cat_attribute(obj, "libc"));
 }
 
 static int compare_oid(const void *oid, const void *line)
@@ -124,7 +145,10 @@ bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation 
         return true;
     }
     if (!collation_is_stored(oid)) {
-        const struct builtin *b = bsearch(&oid, builtins, N_BUILTINS, sizeof *b, compare_oid);
+        uint32_t plain = collation_is_libc_twin(oid) ? oid - COLLATION_LIBC : oid;
+        const struct builtin *b = bsearch(&plain, builtins, N_BUILTINS, sizeof *b, compare_oid);
+        if (b && plain != oid)
+            return describe_twin(b, out);
         if (b)
             describe_builtin(b, out);
         return b != NULL;
@@ -146,9 +170,15 @@ bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation
         *out = after_15[(*at)++ - N_BUILTINS];
         return true;
     }
-    uint64_t stored = *at - N_BUILTINS - N_AFTER_15;
+
+    enum { FIRST_TWIN = N_BUILTINS + N_AFTER_15, FIRST_STORED = FIRST_TWIN + N_BUILTINS };
+    while (*at < FIRST_STORED)
+        if (describe_twin(&builtins[(*at)++ - FIRST_TWIN], out))
+            return true;
+
+    uint64_t stored = *at - FIRST_STORED;
     const struct cat_object *obj = catalog_view_next(v, CLASS_COLLATION, &stored);
-    *at = stored + N_BUILTINS + N_AFTER_15;
+    *at = stored + FIRST_STORED;
     if (obj)
         describe_stored(obj, out);
     return obj != NULL;
@@ -177,6 +207,8 @@ uint32_t collation_named(const struct catalog_view *v, const char *schema, const
         return collation_get(v, stored_name_oid(name), &marked) ? marked.oid : 0;
     bool may_be_builtin = !schema || strcmp(schema, "pg_catalog") == 0;
     uint32_t oid = may_be_builtin ? builtin_named(name) : 0;
+    if (may_be_builtin && !oid && (oid = find_libc_locale(name)))
+        oid |= COLLATION_LIBC;
     const struct cat_object *obj =
         oid ? NULL : catalog_view_on_path(v, CLASS_COLLATION, schema, name);
     for (size_t i = 0; may_be_builtin && !oid && i < N_AFTER_15; i++)
@@ -184,27 +216,26 @@ uint32_t collation_named(const struct catalog_view *v, const char *schema, const
     return obj ? obj->oid : oid;
 }
 
-/* Returns the built-in collation that stands in for a libc locale such as "en_US.utf8", or 0. */
+/* Returns the ICU collation for the language and country of a name such as "en_US.utf8", or 0. */
 static uint32_t find_libc_locale(const char *name)
 {
     const char *encoding = name + strcspn(name, ".");
     if (*encoding && strcmp(encoding, ".utf8") != 0 && strcmp(encoding, ".UTF-8") != 0)
         return 0;
-    if (strncmp(name, "C.", strlen("C.")) == 0)
-        return COLLATION_PG_C_UTF8;
     char tag[64];
     snprintf(tag, sizeof tag, "%.*s%s", (int)(encoding - name), name, icu_suffix);
     char *separator = strchr(tag, '_');
-    if (!separator)
+    if (!separator || strspn(separator + 1, upper_letters) != 2 ||
+        strcmp(separator + strlen("_US"), icu_suffix) != 0)
         return 0;
     *separator = '-';
     uint32_t oid = builtin_named(tag);
-    if (oid || strspn(separator + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 2)
+    if (oid)
         return oid;
     /* ICU's name may have a script in the middle, as zh-Hans-CN has. */
     size_t language_len = (size_t)(separator - tag) + 1, script_len = strlen("Hans-");
     for (const struct builtin *b = builtins; b < builtins + N_BUILTINS; b++)
-        if (name + language_len + 2 == encoding && strncmp(b->tag, tag, language_len) == 0 &&
+        if (strncmp(b->tag, tag, language_len) == 0 &&
             strlen(b->tag) == language_len + script_len + 2 &&
             strncmp(b->tag + language_len + script_len, separator + 1, 2) == 0)
             return b->oid;
@@ -215,8 +246,9 @@ int collation_find(const struct catalog_view *v, const char *schema, const char 
                    uint32_t *oid, struct err *err)
 {
     uint32_t found = collation_named(v, schema, name);
-    if (!found && (!schema || strcmp(schema, "pg_catalog") == 0))
-        found = find_libc_locale(name);
+    bool is_c_utf8 = strcmp(name, "C.utf8") == 0 || strcmp(name, "C.UTF-8") == 0;
+    if (!found && is_c_utf8 && (!schema || strcmp(schema, "pg_catalog") == 0))
+        found = COLLATION_PG_C_UTF8;
     if (!found && schema && !catalog_view_namespace(v, schema))
         return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     if (!found)
@@ -285,7 +317,7 @@ enum collation_reach collation_reach_of(const struct catalog_view *v, uint32_t o
 
 const char *collation_tailoring(const struct collation *c)
 {
-    return c->object ? cat_attribute(c->object, "rules") : NULL;
+    return c->object && !c->libc[0] ? cat_attribute(c->object, "rules") : NULL;
 }
 
 static void write_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
@@ -296,10 +328,16 @@ static void write_rules(const struct catalog_view *v, uint32_t oid, char out[COL
     out[0] = 0;
     if (order)
         snprintf(out, COLLATOR_RULES_MAX, "%s", order);
-    else if (collation_get(v, oid, &c) && c.locale)
-        snprintf(out, COLLATOR_RULES_MAX, "%c%s%s%s", c.is_deterministic ? 'd' : 'n', c.locale,
-                 collation_tailoring(&c) ? "\n" : "",
-                 collation_tailoring(&c) ? collation_tailoring(&c) : "");
+    if (order || !collation_get(v, oid, &c) || !c.locale)
+        return;
+
+    const char *tailoring = c.object ? cat_attribute(c.object, "rules") : NULL;
+    out[0] = c.is_deterministic ? 'd' : 'n';
+    if (collation_is_libc_twin(oid))
+        locale_name_libc_order(c.locale, out + 1);
+    else
+        snprintf(out + 1, COLLATOR_RULES_MAX - 1, "%s%s%s", c.locale, tailoring ? "\n" : "",
+                 tailoring ? tailoring : "");
 }
 
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])

@@ -1,9 +1,10 @@
 /* collation.h: looks up built-in and user-defined collations (CREATE COLLATION) by name and OID.
  *
  * "default" follows the database's locale (database.h). "C", "POSIX" and "ucs_basic" sort
- * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". A user-defined
+ * bytewise. Every locale of the ICU library is built in as "<tag>-x-icu". One with a
+ * country also has a twin such as "en_US.utf8", which sorts as glibc does. A user-defined
  * collation is an object of CLASS_COLLATION with the attributes "locale", "deterministic", "rules",
- * "nested" and "version". Its OID encodes its provider (types/type/collator.h).
+ * "libc", "nested" and "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
 #define CAIRN_PLANNER_CATALOG_COLLATION_H
@@ -18,7 +19,8 @@ enum {
     COLLATION_UCS_BASIC = 12340,
     COLLATION_PG_C_UTF8 = 811,
     COLLATION_PG_UNICODE_FAST = 6411,
-    COLLATION_UNICODE = COLLATION_BUILTIN_ICU | 963
+    COLLATION_UNICODE = COLLATION_BUILTIN_ICU | 963,
+    COLLATION_LIBC = 1 << 28 /* This bit makes the OID of a twin. */
 };
 
 struct collation {
@@ -28,6 +30,7 @@ struct collation {
     /* For a user-defined ICU collation, its version when it was created or refreshed. Otherwise
      * NULL. */
     const char *version;
+    char libc[64]; /* The name of the libc locale that an ICU collation stands for, or empty. */
     bool is_deterministic;
     bool has_builtin_provider;
     const struct cat_object *object; /* The catalog object, or NULL for a built-in collation. */
@@ -37,6 +40,11 @@ static inline bool collation_is_stored(uint32_t oid)
 {
     return oid >= CATALOG_OID_FIRST && oid != COLLATION_DATABASE && oid != COLLATION_FIELDS &&
            (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
+}
+
+static inline bool collation_is_libc_twin(uint32_t oid)
+{
+    return oid & COLLATION_LIBC && (oid & COLLATION_BUILTIN_ICU) == COLLATION_BUILTIN_ICU;
 }
 
 /* Returns true for a collation that PostgreSQL added after version 15. It ranks below a

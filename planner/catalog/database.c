@@ -118,7 +118,8 @@ bool database_locale_uses_icu(const struct database_locale *locale)
 
 const char *database_locale_tailoring(const struct database_locale *locale)
 {
-    const char *separator = locale->rules.order ? strchr(locale->rules.order, '\n') : NULL;
+    const char *separator =
+        locale->icu_locale && locale->rules.order ? strchr(locale->rules.order, '\n') : NULL;
     return separator ? separator + 1 : NULL;
 }
 

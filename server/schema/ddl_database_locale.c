@@ -167,6 +167,14 @@ static int check_provider(const struct request *r, const char *provider, struct 
     return 0;
 }
 
+static bool has_same_libc_order(const struct request *r, const struct database_locale *inherited)
+{
+    struct locale_rules now = {0};
+    bool are_libc = !r->locale.icu_locale && !inherited->icu_locale && inherited->collate;
+    return are_libc && locale_name_read_libc(inherited->collate, r->arena, &now) && now.order &&
+           r->locale.rules.order && strcmp(now.order, r->locale.rules.order) == 0;
+}
+
 int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                               const struct cat_object *template, const struct ast_list *options,
                               struct err *err)
@@ -178,9 +186,12 @@ int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
     if (has_options && (check_provider(&r, provider, err) || read_locale(&r, provider, err)))
         return err->code;
 
-    /* The template's indexes and partitions are ordered by its own locale. */
-    bool differs = !database_locale_is_alike(&r.locale, &inherited);
+    /* The template's indexes and partitions are ordered by its own locale. A libc name keeps the
+     * order that it had when the template was created. */
     bool copies_tables = template && has_tables(d, template);
+    if (copies_tables && has_same_libc_order(&r, &inherited))
+        r.locale.rules.order = inherited.rules.order;
+    bool differs = !database_locale_is_alike(&r.locale, &inherited);
     if (differs && copies_tables) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE,
                 "new locale is incompatible with the locale of the template database");

@@ -179,6 +179,10 @@ static struct entry read_entry(const struct collator *c, UChar code)
     int count = read_level(&at, SECONDARY_SPAN, e.secondary);
     if (count < 0 || read_level(&at, TERTIARY_SPAN, e.tertiary) != count || *at)
         return e;
+
+    /* A lone accent loses its weight after ignored punctuation. */
+    if (count && !e.primary_len)
+        return e;
     bool is_common = count == 1 && e.secondary[0] == COMMON && e.tertiary[0] == COMMON;
     e.weight_count = (uint8_t)count;
     e.kind = is_common ? ENTRY_COMMON : ENTRY_WEIGHTED;
@@ -233,9 +237,7 @@ static bool has_default_options(const struct collator *c)
     for (size_t i = 0; i < sizeof switches / sizeof *switches; i++)
         if (c->library->ucol_getAttribute(c->icu, switches[i], &status) != UCOL_OFF)
             return false;
-    return c->library->ucol_getStrength(c->icu) == UCOL_TERTIARY &&
-           c->library->ucol_getAttribute(c->icu, UCOL_ALTERNATE_HANDLING, &status) ==
-               UCOL_NON_IGNORABLE;
+    return c->library->ucol_getStrength(c->icu) == UCOL_TERTIARY;
 }
 
 struct collator_latin *collator_latin_create(const struct collator *c)

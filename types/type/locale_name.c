@@ -47,6 +47,26 @@ static const char *find_script(const char *modifier)
     return strcmp(modifier, "@cyrillic") == 0 ? "_Cyrl" : NULL;
 }
 
+void locale_name_libc_order(const char *locale, char out[COLLATOR_DEFINITION_MAX])
+{
+    static const char *const with_spaces[] = {"ca", "es", "gl", "pl", NULL};
+    static const char *const upper_first[] = {"da", "et", "mt", "nb", "nn", "no", "tr", "uk", NULL};
+    static const char *const by_code_table[] = {"ja", "ko", NULL};
+    char language[ULOC_LANG_CAPACITY];
+    (void)snprintf(language, sizeof language, "%.*s", (int)strcspn(locale, "_-"), locale);
+    bool is_canadian_english = strcmp(locale, "en_CA") == 0 || strcmp(locale, "en-CA") == 0;
+
+    /* glibc ignores punctuation and symbols, and has Latin before the language's own script. */
+    const char *options = "@colAlternate=shifted;colReorder=zzzz;kv=symbol";
+    if (is_listed(upper_first, language) || is_canadian_english)
+        options = "@colAlternate=shifted;colCaseFirst=upper;colReorder=zzzz;kv=symbol";
+    else if (is_listed(with_spaces, language))
+        options = "\n[alternate shifted][maxVariable symbol]&[before 1]0<' '=\u00A0";
+    else if (is_listed(by_code_table, language))
+        options = ""; /* No option of ICU comes closer to those tables. */
+    (void)snprintf(out, COLLATOR_DEFINITION_MAX, "%s%s", locale, options);
+}
+
 bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_rules *out)
 {
     enum { NAME_LENGTH_MAX = 63 };
@@ -62,7 +82,9 @@ bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_
                                      len ? territory + 1 : "");
     /* The C library maps case alike in all languages but those with a dotless i. */
     bool has_dotless_i = strcmp(language, "tr") == 0 || strcmp(language, "az") == 0;
-    *out = (struct locale_rules){rules, has_dotless_i ? rules : NULL};
+    char order[COLLATOR_DEFINITION_MAX];
+    locale_name_libc_order(rules + 1, order);
+    *out = (struct locale_rules){arena_printf(arena, "l%s", order), has_dotless_i ? rules : NULL};
     return true;
 }
 

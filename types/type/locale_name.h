@@ -14,6 +14,9 @@ struct locale_rules {
 
 /* Reads a name of the built-in provider, or POSIX. Returns false for any other name. */
 bool locale_name_read_builtin(const char *name, struct locale_rules *out);
+/* Writes the ICU locale, and perhaps a line with a tailoring, that sorts as glibc does for the
+ * language of `locale`. Built-in collations depend on the result, so it must not change. */
+void locale_name_libc_order(const char *locale, char out[COLLATOR_DEFINITION_MAX]);
 /* Reads a built-in name or language[_TERRITORY][.encoding][@modifier]. Returns false if the name
  * has another form, or if ICU does not know the language or the modifier. */
 bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_rules *out);

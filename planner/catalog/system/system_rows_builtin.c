@@ -365,7 +365,8 @@ static void put_collation_version(struct system_rows *rows, const struct collati
 
 static void add_collation(struct system_rows *rows, const struct collation *c)
 {
-    bool icu = collation_is_icu(c->oid);
+    bool icu = collation_is_icu(c->oid) && !c->libc[0];
+    const char *libc = c->libc[0] ? arena_strdup(rows->arena, c->libc) : c->locale;
     system_row_begin(rows);
     bool is_builtin = c->has_builtin_provider && rows->view->pg_version >= PG_18;
     system_row_int(rows, "oid", c->oid);
@@ -376,8 +377,8 @@ static void add_collation(struct system_rows *rows, const struct collation *c)
     system_row_bool(rows, "collisdeterministic", c->is_deterministic);
     system_row_int(rows, "collencoding",
                    icu || (c->oid < COLLATION_UCS_BASIC && !c->has_builtin_provider) ? -1 : 6);
-    system_row_text(rows, "collcollate", icu || is_builtin ? NULL : c->locale);
-    system_row_text(rows, "collctype", icu || is_builtin ? NULL : c->locale);
+    system_row_text(rows, "collcollate", icu || is_builtin ? NULL : libc);
+    system_row_text(rows, "collctype", icu || is_builtin ? NULL : libc);
     system_row_text(rows, "colliculocale", icu ? c->locale : NULL);
     system_row_text(rows, "colllocale", icu || is_builtin ? c->locale : NULL);
     system_row_text(rows, "collicurules", collation_tailoring(c));

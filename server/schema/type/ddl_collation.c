@@ -98,7 +98,23 @@ struct definition {
     const char *locale, *version;
     bool has_builtin_provider;
     const char *tailoring;
+    const char *libc; /* The name of the libc locale that ICU stands in for, or NULL. */
 };
+
+static struct definition define_as_libc(struct ddl *d, const char *name, uint32_t oid)
+{
+    char rules[COLLATOR_RULES_MAX];
+    collation_rules(d->view, oid, rules);
+    rules[strcspn(rules, (const char[]){COLLATOR_LIBRARY_MARK, 0})] = 0;
+
+    const char *tailoring = strchr(rules, '\n');
+    return (struct definition){
+        .is_icu = true,
+        .is_deterministic = true,
+        .locale = arena_strndup(d->arena, rules + 1, strcspn(rules + 1, "\n")),
+        .tailoring = tailoring ? arena_strdup(d->arena, tailoring + 1) : NULL,
+        .libc = arena_strdup(d->arena, name)};
+}
 
 static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struct definition *out,
                            struct err *err)
@@ -114,6 +130,8 @@ static int copy_definition(struct ddl *d, const struct ast_def_elem *from, struc
                        "collation \"default\" cannot be copied");
     *out = (struct definition){collation_is_icu(oid),  c.is_deterministic,     c.locale, NULL,
                                c.has_builtin_provider, collation_tailoring(&c)};
+    if (c.libc[0])
+        *out = define_as_libc(d, c.libc, oid);
     return 0;
 }
 
@@ -140,18 +158,13 @@ static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, stru
         return 0; /* The caller refuses a nondeterministic one. */
     if (strcmp(order, out->locale) != 0)
         return session_unsupported(err, "a collation whose LC_COLLATE and LC_CTYPE differ");
-    struct collation stand_in;
-    uint32_t oid = 0;
-    if (collation_named(d->view, "pg_catalog", order) ||
-        collation_find(d->view, "pg_catalog", order, &oid, err) ||
-        !collation_get(d->view, oid, &stand_in)) {
+    uint32_t oid = collation_named(d->view, "pg_catalog", order);
+    if (!collation_is_libc_twin(oid)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "locale \"%s\" of provider libc is not supported",
                 order);
         return err_hint(err, "Use provider = icu.");
     }
-    session_notice(d->s, "NOTICE", ERR_OK, "using ICU locale \"%s\" for libc locale \"%s\"",
-                   stand_in.locale, order);
-    *out = (struct definition){.is_icu = true, .is_deterministic = true, .locale = stand_in.locale};
+    *out = define_as_libc(d, order, oid);
     return 0;
 }
 
@@ -251,6 +264,7 @@ static int create_collation(struct ddl *d, const struct ast_define_stmt *stmt, s
     obj->owner = d->s->role_oid;
     cat_set_attribute(obj, "locale", def.locale);
     cat_set_attribute(obj, "rules", def.tailoring);
+    cat_set_attribute(obj, "libc", def.libc);
     cat_set_attribute(obj, "builtin", def.has_builtin_provider ? "true" : NULL);
     cat_set_attribute(obj, "deterministic", def.is_deterministic ? "true" : "false");
     if (!def.is_deterministic)
@@ -273,7 +287,7 @@ static int refresh_version(struct ddl *d, const struct ast_define_stmt *stmt, st
         return err->code;
     struct collation c = {0};
     if (obj && collation_is_icu(obj->oid) && collation_get(d->view, obj->oid, &c) &&
-        library_version(d, c.locale, collation_tailoring(&c), &version, err))
+        library_version(d, c.locale, cat_attribute(obj, "rules"), &version, err))
         return err->code;
     if (!obj || !version || (c.version && strcmp(version, c.version) == 0)) {
         session_notice(d->s, "NOTICE", ERR_OK, "version has not changed");

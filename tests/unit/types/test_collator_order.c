@@ -14,25 +14,28 @@
 #include "types/type/collator_order.h"
 #include "types/type/scalar/text.h"
 
-static const char *const collations[] = {"den-US",
-                                         "dfr-CA",
-                                         "dcs",
-                                         "dda",
-                                         "dhu",
-                                         "dth",
-                                         "dja",
-                                         "dvi",
-                                         "dru",
-                                         "dzh",
-                                         "dko",
-                                         "dar-u-kn",
-                                         "dda-u-kk-ka-shifted",
-                                         "dde-u-co-phonebk",
-                                         "den-u-kn",
-                                         "den-u-ka-shifted",
-                                         "den-u-kr-cyrl-latn-digit",
-                                         "nund-u-ks-level2",
-                                         "nund-u-ks-level1-kc"};
+static const char *const collations[] = {
+    "den-US",
+    "dfr-CA",
+    "dcs",
+    "dda",
+    "dhu",
+    "dth",
+    "dja",
+    "dvi",
+    "dru",
+    "dzh",
+    "dko",
+    "dar-u-kn",
+    "dda-u-kk-ka-shifted",
+    "dde-u-co-phonebk",
+    "den-u-kn",
+    "den-u-ka-shifted",
+    "den-US@colAlternate=shifted;colReorder=zzzz;kv=symbol",
+    "des\n[alternate shifted][maxVariable symbol]&[before 1]0<' '",
+    "den-u-kr-cyrl-latn-digit",
+    "nund-u-ks-level2",
+    "nund-u-ks-level1-kc"};
 
 /* The pieces include contractions, expansions, combining marks and ignorable characters. */
 static void add_pieces(struct prng *p, struct buf *text)
@@ -88,22 +91,25 @@ static void order_is_that_of_keys(void **state)
 
 static void latin_keys_equal_those_of_icu(void **state)
 {
-    static const char *const locales[] = {"len_US",
-                                          "lsv",
-                                          "lcs",
-                                          "lhu",
-                                          "lvi",
-                                          "lpl",
-                                          "lru",
-                                          "ltr",
-                                          "lth",
-                                          "lja",
-                                          "lda",
-                                          "llt",
-                                          "lhr",
-                                          "lde-u-co-phonebk",
-                                          "len-u-kr-latn-digit",
-                                          "len\n&z<abc<<q<<<r &a<<b|c"};
+    static const char *const locales[] = {
+        "len_US@colAlternate=shifted;colReorder=zzzz;kv=symbol",
+        "les\n[alternate shifted][maxVariable symbol]&[before 1]0<' '",
+        "len_US",
+        "lsv",
+        "lcs",
+        "lhu",
+        "lvi",
+        "lpl",
+        "lru",
+        "ltr",
+        "lth",
+        "lja",
+        "lda",
+        "llt",
+        "lhr",
+        "lde-u-co-phonebk",
+        "len-u-kr-latn-digit",
+        "len\n&z<abc<<q<<<r &a<<b|c"};
     struct prng p;
     struct err err;
     struct buf text = {0}, fast = {0}, wanted = {0};
