@@ -147,6 +147,6 @@ static const struct planted planted[] = {{"two-senders", {"learn"}, DISAGREED},
                                          {"two-senders", {"clock"}, OVERTAKEN},
                                          {"two-senders", {"highest"}, DISAGREED},
                                          {"two-senders", {"merge"}, OVERTAKEN},
-                                         {"two-senders", {"head"}, DISAGREED}};
+                                         {"two-senders", {"head"}, OVERTAKEN}};
 
 const struct protocol protocol = PROTOCOL("notify_explorer", 1, NULL, NULL);

@@ -123,6 +123,8 @@ static void say(char type, const uint8_t *body, size_t len, struct buf *out)
         buf_printf(out, "%s %s", field(body, 'C'), field(body, 'M'));
     else if (type == 'A') /* without the sender's number */
         buf_printf(out, "%s=%s", body + 4, body + 4 + strlen((const char *)body + 4) + 1);
+    else if (type == 'S' && strcmp((const char *)body, "server_version") == 0)
+        buf_put_text(out, "server_version"); /* whose value names the release */
     else if (type == 'S')
         buf_printf(out, "%s=%s", body, body + strlen((const char *)body) + 1);
     else if (type == 'C' || type == 'Z' || type == 'd')
