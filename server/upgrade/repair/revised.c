@@ -65,8 +65,10 @@ static bool may_have_other_collation(const struct search *s, const struct expr *
 static bool mentions_change(const struct catalog_view *view, const struct cat_object *routine,
                             struct intmap *visited)
 {
-    static const char *const words[] = {"quarter", "pow",     "^",      "to_number", "unaccent",
-                                        "hstore",  "collate", "nepali", "turkish"};
+    /* The field of date_part can be an argument, as can that of extract in the form of a call. */
+    static const char *const words[] = {"quarter", "date_part", ".extract",  "\"extract\"",
+                                        "pow",     "^",         "to_number", "unaccent",
+                                        "hstore",  "collate",   "nepali",    "turkish"};
     const char *source = routine ? routine->function->source : NULL;
     if (!source || intmap_get(visited, routine->oid))
         return false;
