@@ -808,9 +808,9 @@ int session_execute(struct task *task, struct session *s, const char *name, uint
     s->query = p->query;
     struct prepared *pr = p->prepared ? prepared_ref(p->prepared) : NULL;
     lock_wait_log_begin(s);
-    if (pr && (p->state == PORTAL_NEW || p->is_opened_early))
+    if (pr && (p->state == PORTAL_NEW || (p->is_opened_early && !p->has_had_execute)))
         log_statement_prepared(task, s, pr);
-    p->is_opened_early = false;
+    p->has_had_execute = true;
     s->txn.bound_portal = NULL;
     int rc = execute_portal(task, s, p, rows_max, last, err);
     if (!pr || s->query != pr->whole)

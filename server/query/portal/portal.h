@@ -39,7 +39,8 @@ struct portal {
     bool bound;                /* by a Bind message, which gave the formats; else the plan does */
     uint8_t state;
     bool is_cursor, scroll, no_scroll, hold, binary;
-    bool is_opened_early; /* session_open_bound has opened it, and no Execute has followed. */
+    bool is_opened_early; /* session_open_bound has opened it. */
+    bool has_had_execute;
     bool is_loop;        /* A FOR loop fetches its rows in steps. */
     bool timing;         /* EXPLAIN ANALYZE */
     uint64_t explain_ns; /* The execution time that auto_explain.h has measured. */
