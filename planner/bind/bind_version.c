@@ -5,7 +5,6 @@
 
 #include "base/cluster_version.h"
 #include "planner/bind/binder.h"
-#include "planner/catalog/collation.h"
 #include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
 #include "types/type/array.h"
@@ -60,11 +59,4 @@ void bind_version_use_cast(const struct binder *b, uint32_t from, uint32_t to)
     if (cast)
         bind_version_raise(b->opt->newest, builtin_version(BUILTIN_CAST, cast->oid), "a cast to",
                            type_info(cast->to)->name);
-}
-
-void bind_version_use_collation(const struct binder *b, uint32_t oid)
-{
-    if (is_recording(b) && collation_is_libc_twin(oid))
-        bind_version_raise(b->opt->newest, LIBC_COLLATION_LEVEL, "the collation of a",
-                           "libc locale");
 }

@@ -24,6 +24,5 @@ void bind_version_use_func(const struct binder *b, const struct func_info *func)
 void bind_version_use_oper(const struct binder *b, const struct oper_info *oper);
 void bind_version_use_cast(const struct binder *b, uint32_t from, uint32_t to);
 void bind_version_use_relation(const struct binder *b, uint32_t oid);
-void bind_version_use_collation(const struct binder *b, uint32_t oid);
 
 #endif

@@ -7,7 +7,6 @@
 #include "planner/bind/collate.h"
 
 #include "base/cluster_version.h"
-#include "planner/bind/bind_version.h"
 #include "planner/bind/collate_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
@@ -34,7 +33,6 @@ int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause
         return bind_error(b, &clause->node, err);
     if (collation_is_stored(oid))
         bind_use(b, oid, 0);
-    bind_version_use_collation(b, oid);
     b->collates = true;
     if (collate_expr(b, *e, err))
         return err->code;

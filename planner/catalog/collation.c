@@ -172,6 +172,8 @@ bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation
     }
 
     enum { FIRST_TWIN = N_BUILTINS + N_AFTER_15, FIRST_STORED = FIRST_TWIN + N_BUILTINS };
+    if (*at == FIRST_TWIN && !database_locale_of(v).libc)
+        *at = FIRST_STORED;
     while (*at < FIRST_STORED)
         if (describe_twin(&builtins[(*at)++ - FIRST_TWIN], out))
             return true;
@@ -207,8 +209,8 @@ uint32_t collation_named(const struct catalog_view *v, const char *schema, const
         return collation_get(v, stored_name_oid(name), &marked) ? marked.oid : 0;
     bool may_be_builtin = !schema || strcmp(schema, "pg_catalog") == 0;
     uint32_t oid = may_be_builtin ? builtin_named(name) : 0;
-    if (may_be_builtin && !oid && (oid = find_libc_locale(name)))
-        oid |= COLLATION_LIBC;
+    if (may_be_builtin && !oid && strstr(name, ".utf8") && database_locale_of(v).libc)
+        oid = collation_of_libc_locale(name);
     const struct cat_object *obj =
         oid ? NULL : catalog_view_on_path(v, CLASS_COLLATION, schema, name);
     for (size_t i = 0; may_be_builtin && !oid && i < N_AFTER_15; i++)
@@ -242,13 +244,26 @@ static uint32_t find_libc_locale(const char *name)
     return 0;
 }
 
+uint32_t collation_of_libc_locale(const char *name)
+{
+    uint32_t oid = find_libc_locale(name);
+    return oid ? oid | COLLATION_LIBC : 0;
+}
+
+/* Finds a name that pg_collation does not list. A user's collation can have such a name. */
+static uint32_t find_alias(const struct catalog_view *v, const char *name)
+{
+    if (strcmp(name, "C.utf8") == 0 || strcmp(name, "C.UTF-8") == 0)
+        return COLLATION_PG_C_UTF8;
+    return database_locale_of(v).libc ? collation_of_libc_locale(name) : find_libc_locale(name);
+}
+
 int collation_find(const struct catalog_view *v, const char *schema, const char *name,
                    uint32_t *oid, struct err *err)
 {
     uint32_t found = collation_named(v, schema, name);
-    bool is_c_utf8 = strcmp(name, "C.utf8") == 0 || strcmp(name, "C.UTF-8") == 0;
-    if (!found && is_c_utf8 && (!schema || strcmp(schema, "pg_catalog") == 0))
-        found = COLLATION_PG_C_UTF8;
+    if (!found && (!schema || strcmp(schema, "pg_catalog") == 0))
+        found = find_alias(v, name);
     if (!found && schema && !catalog_view_namespace(v, schema))
         return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     if (!found)

@@ -61,6 +61,8 @@ bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation
 /* Returns the OID of a collation, or 0 if there is none. If `schema` is NULL, the search path is
  * used. `name` may also be the marker of a stored expression. */
 uint32_t collation_named(const struct catalog_view *v, const char *schema, const char *name);
+/* Returns the twin for a name such as "en_US" or "en_US.UTF-8", or 0. */
+uint32_t collation_of_libc_locale(const char *name);
 /* Looks up a collation like collation_named, but fails with undefined_object (42704) or
  * invalid_schema_name (3F000) if it is not found. */
 int collation_find(const struct catalog_view *v, const char *schema, const char *name,

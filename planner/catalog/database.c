@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 6, LOCALE_PART_COUNT = 9 };
+enum { OID_TEMPLATE1 = 1, ATTRIBUTE_COUNT = 6, LOCALE_PART_COUNT = 10 };
 
 static const char *const locale_parts[LOCALE_PART_COUNT] = {
-    "locale.collate", "locale.ctype",   "locale.icu",     "locale.order", "locale.letters",
-    "locale.builtin", "locale.version", "locale.library", "locale.search"};
+    "locale.collate", "locale.ctype",   "locale.icu",     "locale.order",  "locale.letters",
+    "locale.builtin", "locale.version", "locale.library", "locale.search", "locale.libc"};
 
 static bool is_locale_part(const struct cat_setting *setting)
 {
@@ -72,7 +72,8 @@ struct database_locale database_locale_get(const struct cat_object *database)
             if (strcmp(database->settings[i].name, locale_parts[k]) == 0)
                 parts[k] = database->settings[i].value;
     return (struct database_locale){parts[0], parts[1], parts[2], {parts[3], parts[4]},
-                                    parts[5], parts[6], parts[7], parts[8]};
+                                    parts[5], parts[6], parts[7], parts[8],
+                                    parts[9]};
 }
 
 struct database_locale database_locale_of(const struct catalog_view *view)
@@ -85,7 +86,8 @@ void database_locale_set(struct cat_object *database, const struct database_loca
 {
     const char *parts[] = {locale->collate,     locale->ctype,         locale->icu_locale,
                            locale->rules.order, locale->rules.letters, locale->builtin,
-                           locale->version,     locale->library,       locale->search};
+                           locale->version,     locale->library,       locale->search,
+                           locale->libc};
     struct cat_setting *all =
         arena_array(database->arena, struct cat_setting, database->n_settings + LOCALE_PART_COUNT);
     uint32_t kept = 0;

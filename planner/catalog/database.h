@@ -41,8 +41,12 @@ struct database_locale {
     /* COLLATOR_ASCII if text search follows the locale C. It is NULL in other locales, and in a
      * database from before cluster version 14, whose stored vectors must keep matching. */
     const char *search;
+    /* DATABASE_LIBC if a collation name such as "en_US" means glibc's order. It is NULL in a
+     * database from before cluster version 16, whose columns have ICU's order under that name. */
+    const char *libc;
 };
 
+#define DATABASE_LIBC "glibc"
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"
 
 /* Returns the locale of `database`, or the default locale if `database` is NULL. */

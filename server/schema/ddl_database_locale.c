@@ -126,6 +126,7 @@ static void complete_for_empty(struct ddl *d, struct database_locale *locale)
 {
     bool is_ascii = locale->rules.letters && strcmp(locale->rules.letters, COLLATOR_ASCII) == 0;
     locale->search = is_ascii ? COLLATOR_ASCII : NULL;
+    locale->libc = store_level(d->s->node->store) >= LIBC_COLLATION_LEVEL ? DATABASE_LIBC : NULL;
 
     if (!locale->library && database_locale_uses_icu(locale))
         locale->library = ddl_choose_library(d);

@@ -629,10 +629,6 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
     if (!t || !t->collation)
         return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                        type_name(type, d->arena));
-    int rc = collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
-                            ast_string_at(collation, n - 1), oid, err);
-    if (rc || !collation_is_libc_twin(*oid))
-        return rc;
-    return kv_level_known(d->task, d->s->node->kv, LIBC_COLLATION_LEVEL,
-                          "the collation of a libc locale", err);
+    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
+                          ast_string_at(collation, n - 1), oid, err);
 }

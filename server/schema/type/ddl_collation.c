@@ -158,8 +158,8 @@ static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, stru
         return 0; /* The caller refuses a nondeterministic one. */
     if (strcmp(order, out->locale) != 0)
         return session_unsupported(err, "a collation whose LC_COLLATE and LC_CTYPE differ");
-    uint32_t oid = collation_named(d->view, "pg_catalog", order);
-    if (!collation_is_libc_twin(oid)) {
+    uint32_t oid = collation_of_libc_locale(order);
+    if (!oid) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "locale \"%s\" of provider libc is not supported",
                 order);
         return err_hint(err, "Use provider = icu.");
