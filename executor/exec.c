@@ -9,6 +9,7 @@
 #include "base/runtime/env.h"
 #include "base/runtime/stack.h"
 #include "executor/batch_store.h"
+#include "executor/birth_order.h"
 #include "executor/exec_limit.h"
 #include "executor/exec_timing.h"
 #include "executor/parallel.h"
@@ -120,6 +121,7 @@ int op_new(struct exec *x, const struct plan_op *plan, size_t bytes, const struc
     op->plan = plan;
     op->x = x;
     op->pure = true;
+    op->stays = plan->by_birth.rows_max != 0;
     uint32_t n_children = plan->n_children;
     if (x->env.lane_of && plan->kind != PLAN_OP_APPEND) /* a lane has only what streams */
         n_children = n_children && plan != x->fed;
@@ -267,7 +269,8 @@ static int run_operator(struct op *op, uint32_t rows_max, struct batch **out, st
         kind == PLAN_OP_HASH_JOIN || kind == PLAN_OP_NESTED_JOIN || kind == PLAN_OP_SETOP;
 
     op->x->write_order.join_depth += is_join;
-    int rc = op->vt->next(op, rows_max, out, err);
+    int rc = op->plan->by_birth.rows_max ? birth_order_next(op, rows_max, out, err)
+                                         : op->vt->next(op, rows_max, out, err);
     op->x->write_order.join_depth -= is_join;
     return rc;
 }
@@ -286,6 +289,10 @@ static int pull_here(void *arg)
     uint32_t rows_max = a->rows_max;
     struct batch **out = a->out;
     struct err *err = a->err;
+    if (!op->pending && op->read_ahead) {
+        op->pending = op->read_ahead;
+        op->read_ahead = NULL;
+    }
     if (op->pending) {
         *out = take_rows(op, op->pending, rows_max);
         return 0;
@@ -441,10 +448,17 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     return rc;
 }
 
-static void reset_tree(struct op *op, bool counts_loop)
+static void drop_batches(struct op *op)
 {
     batch_destroy(op->pending);
-    op->pending = NULL;
+    batch_destroy(op->read_ahead);
+    op->pending = op->read_ahead = NULL;
+    op->has_read_ahead = false;
+}
+
+static void reset_tree(struct op *op, bool counts_loop)
+{
+    drop_batches(op);
     parallel_close(op);
     op->ended = op->failed = op->started = op->lanes_tried = false;
     op->actual.loops += counts_loop && op->actual.executed; /* exec_actuals adds the first run. */
@@ -472,8 +486,7 @@ void op_close(struct op *op)
 {
     if (!op)
         return;
-    batch_destroy(op->pending);
-    op->pending = NULL;
+    drop_batches(op);
     parallel_close(op);
     if (op->vt->close)
         op->vt->close(op);

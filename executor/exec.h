@@ -108,6 +108,10 @@ struct exec_env {
     /* Returns a row ID that puts a row of a co-located table into the shard of `bucket`. */
     uint64_t (*row_id_in_bucket)(void *ctx, uint32_t bucket, uint32_t n_shards);
     void *row_id_ctx;
+    /* The stamps of written rows. Both receive foreign_ctx, and are NULL where rows are copied.
+     * draw_births returns the first of `count` births, which is `wanted` if that is still free. */
+    int64_t (*draw_births)(void *ctx, int64_t wanted, uint32_t count);
+    int (*get_writer)(struct task *task, void *ctx, uint32_t *xid, struct err *err);
     /* *settled false: a violation that may not wait. May be NULL where nothing is written. */
     int (*foreign)(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                    struct err *err);

@@ -79,6 +79,8 @@ struct op {
     uint32_t rows_expected; /* SCAN: a LIMIT above will probably do with so many; 0 = unknown */
     bool rows_suffice;      /* and surely */
     struct batch *pending;  /* overproduced: the rest of it */
+    struct batch *read_ahead; /* The batch that follows it (birth_order.h), or NULL. */
+    bool has_read_ahead;
     bool failed;            /* stop is raised at the next call */
     bool is_metered;        /* A page trial or a subquery's cache has set rows_left. */
     bool is_over_budget;    /* It was asked for rows when none were left. */

@@ -30,6 +30,10 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
 {
     enum { DEPTH_MAX = 32 };
     uint16_t kind = op->plan->kind;
+    if (op->plan->by_birth.rows_max) { /* It reads ahead. */
+        rows = op->plan->by_birth.rows_max < BATCH_ROWS ? op->plan->by_birth.rows_max + 1u : 0;
+        suffice = false;
+    }
     op->rows_expected = rows;
     op->rows_suffice = suffice;
     if (kind == PLAN_OP_EITHER)

@@ -19,6 +19,7 @@ struct trigger_call {
     uint32_t n_columns;
     const struct datum *old;   /* The OLD row, or NULL if the event has none. */
     struct bytes_view old_key; /* The key of OLD. It is empty if that is no stored row. */
+    uint32_t old_writer;       /* The stamp of OLD, or 0 if it has none. */
     /* The NEW row. A BEFORE ROW trigger overwrites it with the row that the function returns. */
     struct datum *new_row;
     struct arena *arena; /* Holds the values of the returned row. */

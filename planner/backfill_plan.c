@@ -65,9 +65,11 @@ int plan_fill(const struct fill_request *wish, const struct planner_options *opt
     if (computes_entries && check_stamps(rel->object->relation, arena, err))
         return err->code;
 
+    const struct cat_relation *r = wish->table->relation;
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
     struct pnode *fill = node_new(&p, PLAN_OP_FILL, source, NULL);
-    source->n_outs = row_width(wish->table->relation) + wish->has_row_ids;
+    source->n_outs =
+        row_width(r) + cat_hidden_column_count(r) - (r->hidden_rowid && !wish->has_row_ids);
     source->outs = arena_array(arena, struct expr *, source->n_outs + 1);
     for (uint32_t i = 0; i < source->n_outs; i++)
         source->outs[i] =

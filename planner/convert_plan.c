@@ -241,18 +241,22 @@ int plan_conversion(const struct conversion *c, bool only_key,
     bind_init(&b, &own, arena);
     struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
     struct rel *from = bind_object_rel(&b, copy_alone(c->source, arena));
+    const struct cat_relation *old = c->source->relation;
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
-    source->n_outs = row_width(c->source->relation) + c->source->relation->hidden_rowid + 1;
+    source->n_outs = row_width(old) + cat_hidden_column_count(old) + 1;
     source->outs = arena_array(arena, struct expr *, source->n_outs + 1);
     for (uint32_t i = 0; i < source->n_outs; i++)
         source->outs[i] =
             expr_column(arena, from->number, i, from->columns[i].type, from->columns[i].typmod);
     uint32_t width = row_width(c->target->relation);
-    struct expr **row = arena_array(arena, struct expr *, width + 1);
-    if (bind_row(&b, c, from, source->outs, only_key, row, err) || check_generated(&b, c, err))
+    struct expr **row = arena_array(arena, struct expr *, width + 3);
+    if (bug_if(old->has_stamps != c->target->relation->has_stamps, err) ||
+        bind_row(&b, c, from, source->outs, only_key, row, err) || check_generated(&b, c, err))
         return err->code;
+    for (int32_t stamp = CATALOG_BIRTH; old->has_stamps && stamp <= CATALOG_WRITER; stamp++)
+        row[width++] = source->outs[row_position(old, stamp)];
     if (c->target->relation->hidden_rowid && conversion_keeps_key(c))
-        row[width++] = source->outs[row_width(c->source->relation)];
+        row[width++] = source->outs[row_position(old, CATALOG_ROWID)];
     struct pnode *project = node_new(&p, PLAN_OP_PROJECT, source, NULL);
     project->defs = project->outs = row;
     project->n_outs = width;

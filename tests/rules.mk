@@ -30,7 +30,7 @@ PROTOCOLS += relay closed_port reference leased_key leased_scan short_scan
 PROTOCOLS += switchover promotion refill prepared
 PROTOCOLS += tablespace foreign lock_record replay_lsn
 PROTOCOLS += standby cron gap range trim spread remnant
-PROTOCOLS += delegate advisory_home advisory_family yield publish notify
+PROTOCOLS += delegate advisory_home advisory_family yield publish notify id_block
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)

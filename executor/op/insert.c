@@ -390,7 +390,7 @@ static void put_old_rows(const struct batch *rows, const struct batch *old, uint
 static int return_rows(struct insert_op *ins, const struct batch *rows, const struct batch *old,
                        struct err *err)
 {
-    uint32_t n = ins->target.n_row, width = n - ins->target.plan->hidden_rowid;
+    uint32_t n = ins->target.n_row, width = ins->target.plan->width;
     if (!ins->returns)
         return 0;
     if (ins->op.plan->n_cols <= n)

@@ -507,6 +507,8 @@ static bool *find_unused(struct modify_op *m)
         capture_needs_old_rows(t))
         return NULL;
     bool *unused = memset(arena_alloc(&m->arena, t->n_row), 1, t->n_row);
+    if (t->plan->has_stamps) /* The birth identifies a row that has changed. */
+        unused[t->plan->width] = false;
     for (const struct target_index *x = t->indexes; x < t->indexes + t->n_indexes; x++) {
         if (x->plan->items.n || x->exclusion)
             return NULL;

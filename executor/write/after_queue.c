@@ -164,7 +164,7 @@ static void add_key_steps(struct after_source *source, bool reverse)
 
 /* Chooses the columns that the table's queued events must store. Triggers need whole rows, whereas
  * foreign keys need only their own columns. */
-static void choose_columns(struct after_source *source, bool has_row_id, struct arena *arena)
+static void choose_columns(struct after_source *source, uint32_t stored_width, struct arena *arena)
 {
     bool *is_used = arena_array(arena, bool, source->width + 1), uses_all = false;
     for (uint32_t i = 0; i < source->step_count; i++) {
@@ -174,12 +174,15 @@ static void choose_columns(struct after_source *source, bool has_row_id, struct 
         for (uint32_t k = 0; !trigger && k < key->columns.n; k++)
             is_used[plan_list_get(&source->plan->plan, key->columns, k)] = true;
     }
-    source->columns = arena_array(arena, uint32_t, source->width + 1);
+    source->columns = arena_array(arena, uint32_t, stored_width + 1);
     for (uint32_t c = 0; c < source->width; c++)
         if (uses_all || is_used[c])
             source->columns[source->column_count++] = c;
-    if (uses_all && has_row_id) /* It is the key of OLD. */
-        source->columns[source->column_count++] = source->width;
+
+    /* The writer is OLD.xmin, and a row ID is the key of OLD. */
+    uint32_t first_hidden = source->width + source->plan_target->has_stamps;
+    for (uint32_t c = first_hidden; uses_all && c < stored_width; c++)
+        source->columns[source->column_count++] = c;
 }
 
 static struct after_source describe_source(struct after_queue *queue, const struct target *t)
@@ -189,7 +192,7 @@ static struct after_source describe_source(struct after_queue *queue, const stru
         .number = queue->source_count,
         .plan = exec_plan_ref(t->x->plan),
         .plan_target = t->plan,
-        .width = t->n_row - t->plan->hidden_rowid,
+        .width = t->plan->width,
         .writes_seen = host ? host->writes[t->plan->table_oid % TRIGGER_WRITE_COUNTS] : 0};
     source.steps = arena_array(&queue->arena, struct after_step,
                                t->plan->triggers.n + t->plan->foreign_keys.n + 1);
@@ -198,7 +201,7 @@ static struct after_source describe_source(struct after_queue *queue, const stru
     add_trigger_steps(&source, PLAN_TRIGGER_BETWEEN);
     add_key_steps(&source, false);
     add_trigger_steps(&source, PLAN_TRIGGER_LAST);
-    choose_columns(&source, t->plan->hidden_rowid && t->n_indexes, &queue->arena);
+    choose_columns(&source, t->n_indexes ? t->n_row : source.width, &queue->arena);
     source.old = arena_array(&queue->arena, struct datum, 2 * t->n_row + 1);
     source.new_row = source.old + t->n_row;
     return source;

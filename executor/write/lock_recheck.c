@@ -219,6 +219,37 @@ static int request_locks(const struct relock *l, struct lock_call call, struct e
     return lock_backoff_run(rows, call_lock, &call, err);
 }
 
+/* Returns 0 if the table has no stamps. */
+static int64_t get_birth(const struct relock *l, const struct batch *rows, uint32_t i)
+{
+    for (uint32_t c = 0; c < l->n_columns; c++)
+        if (l->ids[c] == CATALOG_BIRTH)
+            return vec_datum(&rows->cols[l->columns[c]], i).u.i64;
+    return 0;
+}
+
+/* Replaces row `i` by its newest version, which row `at` of `changed` is or leads to. */
+static int take_change(const struct relock *l, struct batch *rows, uint32_t i, uint8_t result,
+                       struct batch *changed, uint32_t at, bool *is_live, struct err *err)
+{
+    int64_t birth = get_birth(l, rows, i);
+    bool is_gone = false;
+    if (result == KV_ROW_CHANGED) {
+        take_version(l, rows, i, changed, at);
+    } else {
+        writers_note_move(l->x);
+        if (follow_move(l, rows, i, vec_datum(&changed->cols[l->n_columns], at), &is_gone, err))
+            return err->code;
+    }
+
+    /* Storage forgets the moves of a large transaction, so another row can have the key. */
+    *is_live = !is_gone;
+    if (is_gone || get_birth(l, rows, i) == birth)
+        return 0;
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not serialize access due to concurrent update");
+}
+
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,
                 struct err *err)
 {
@@ -265,17 +296,10 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
         uint32_t i = of[k];
         switch ((enum kv_row_result)results[k]) {
         case KV_ROW_CHANGED:
-            take_version(l, rows, i, changed, k);
+        case KV_ROW_MOVED:
             changed_out[i] = true;
+            rc = take_change(l, rows, i, results[k], changed, k, &live[i], err);
             break;
-        case KV_ROW_MOVED: {
-            bool gone = false;
-            changed_out[i] = true;
-            writers_note_move(l->x);
-            rc = follow_move(l, rows, i, vec_datum(&changed->cols[l->n_columns], k), &gone, err);
-            live[i] = !gone;
-            break;
-        }
         case KV_ROW_GONE:
         case KV_ROW_SKIPPED:
             live[i] = false;

@@ -49,8 +49,8 @@ int triggers_open(struct target *t, struct err *err)
     struct triggers *all = t->triggers = op_alloc(x, sizeof *all);
     all->n = t->plan->triggers.n;
     all->items = op_alloc(x, sizeof *all->items * all->n);
-    all->width = t->n_row - t->plan->hidden_rowid;
-    all->old = op_alloc(x, sizeof *all->old * (all->width + 1));
+    all->width = t->plan->width;
+    all->old = op_alloc(x, sizeof *all->old * (t->n_row + 1));
     all->new_row = op_alloc(x, sizeof *all->new_row * (all->width + 1));
     for (uint32_t i = 0; i < all->n; i++) {
         struct trigger *g = &all->items[i];
@@ -99,7 +99,7 @@ static uint32_t event_of(const struct batch *old, const struct batch *new_rows)
     return !old ? TRIGGER_INSERT : new_rows ? TRIGGER_UPDATE : TRIGGER_DELETE;
 }
 
-/* Encodes the key of a stored row, whose values are followed by its hidden row ID if it has one. */
+/* Encodes the key of a stored row, whose values are followed by its hidden columns. */
 static int put_row_key(const struct target *t, const struct datum *row, struct buf *key,
                        struct err *err)
 {
@@ -117,7 +117,9 @@ int trigger_fire(struct target *t, const struct plan_trigger *trigger, struct tr
     struct exec *x = t->x;
     call->trigger_oid = trigger->oid;
     call->read_seq = x->read.read_seq;
-    call->n_columns = t->n_row - t->plan->hidden_rowid;
+    call->n_columns = t->plan->width;
+    if (call->old && t->n_indexes && t->plan->has_stamps)
+        call->old_writer = (uint32_t)call->old[t->plan->width + 1].u.i64;
     if (!trigger->has_tables)
         call->old_table = call->new_table = datum_null(PHYS_BYTES);
 

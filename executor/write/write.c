@@ -29,7 +29,7 @@ void target_put_value(struct target *t, uint32_t type, const struct datum *d, st
 
 void target_row_text(struct target *t, struct batch *rows, uint32_t row, struct buf *out)
 {
-    uint32_t n = t->n_row - (t->plan->hidden_rowid ? 1 : 0), n_virtuals = 0;
+    uint32_t n = t->plan->width, n_virtuals = 0;
     buf_put_text(out, "(");
     for (uint32_t c = 0; c < n; c++) {
         struct datum d = vec_datum(&rows->cols[c], row);
@@ -193,12 +193,36 @@ static int run_checks(struct target *t, struct batch *rows, uint32_t n, uint32_t
     return 0;
 }
 
+/* Marks rows as written by the transaction, which gets its ID at the first of them. */
+static int stamp_writer(struct target *t, struct batch *rows, struct err *err)
+{
+    const struct exec_env *env = &t->x->env;
+    if (!t->plan->has_stamps || !env->get_writer || !rows->n_rows)
+        return 0;
+
+    if (!t->writer) {
+        bool computes = compute_hold(env->task);
+        int rc = env->get_writer(env->task, env->foreign_ctx, &t->writer, err);
+        compute_close(env->task, computes);
+        if (rc)
+            return rc;
+    }
+
+    struct vec *writers = &rows->cols[t->plan->width + 1];
+    vec_alloc(writers, PHYS_INT64, rows->n_rows, rows->arena);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        ((int64_t *)writers->data)[i] = t->writer;
+    return 0;
+}
+
 static int check_new(struct target *t, struct batch *rows, enum plan_check_kind policies,
                      struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = rows->n_rows, bad_row = n, bad_column = 0;
-    int rc = generate_columns(t, rows, err);
+    int rc = stamp_writer(t, rows, err);
+    if (rc == 0)
+        rc = generate_columns(t, rows, err);
     if (rc == 0)
         rc = run_checks(t, rows, n, 1 << PLAN_CHECK_POLICY | 1 << policies, err);
     if (rc)
@@ -323,24 +347,44 @@ static uint64_t new_row_id(struct target *t, const struct batch *rows, uint32_t 
     return env->row_id_in_bucket(env->row_id_ctx, bucket, t->indexes[0].schema->n_shards);
 }
 
-struct batch *target_full_rows(struct target *t, const struct batch *in)
+/* The writer is set when the rows are checked. Consecutive births take little space. */
+static void add_stamps(struct target *t, struct batch *rows)
 {
-    struct exec *x = t->x;
-    struct batch *rows = batch_slice(x, in, 0, batch_count(in));
-    if (rows->n_cols >= t->n_row)
-        return rows;
-    struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
-    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
-    vec_alloc(&cols[t->n_row - 1], PHYS_INT64, rows->n_rows, rows->arena);
-    struct buf key = {0};
+    const struct exec_env *env = &t->x->env;
+    struct vec *births = &rows->cols[rows->n_cols++];
+    int64_t first = env->draw_births(env->foreign_ctx, t->next_birth, rows->n_rows);
+    t->next_birth = first + rows->n_rows;
+
+    vec_alloc(births, PHYS_INT64, rows->n_rows, rows->arena);
     for (uint32_t i = 0; i < rows->n_rows; i++)
-        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)new_row_id(t, rows, i, &key);
-    buf_done(&key);
-    rows->cols = cols;
-    rows->n_cols = t->n_row;
-    return rows;
+        ((int64_t *)births->data)[i] = first + i;
+    rows->cols[rows->n_cols++] = *births;
 }
 
+static void add_row_ids(struct target *t, struct batch *rows)
+{
+    struct vec *ids = &rows->cols[rows->n_cols++];
+    struct buf key = {0};
+    vec_alloc(ids, PHYS_INT64, rows->n_rows, rows->arena);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        ((int64_t *)ids->data)[i] = (int64_t)new_row_id(t, rows, i, &key);
+    buf_done(&key);
+}
+
+struct batch *target_full_rows(struct target *t, const struct batch *in)
+{
+    struct batch *rows = batch_slice(t->x, in, 0, batch_count(in));
+    if (rows->n_cols >= t->n_row)
+        return rows;
+
+    struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
+    rows->cols = memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
+    if (t->plan->has_stamps && rows->n_cols == t->plan->width)
+        add_stamps(t, rows);
+    if (t->plan->hidden_rowid)
+        add_row_ids(t, rows);
+    return rows;
+}
 
 int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,
                   struct arena *arena, struct err *err)

@@ -34,6 +34,8 @@ struct target {
     struct exec *x;
     const struct plan_target *plan;
     uint32_t n_row;
+    uint32_t writer;    /* The stamp of written rows, or 0 before the first. */
+    int64_t next_birth; /* The one after those of the last inserted rows, or 0. */
     const struct plan_col **cols;
     uint32_t n_indexes;
     struct target_index *indexes;

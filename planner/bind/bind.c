@@ -104,7 +104,10 @@ int32_t row_position(const struct cat_relation *r, int32_t attnum)
             return at;
         at++;
     }
-    return -1;
+    if (attnum == CATALOG_ROWID && r->hidden_rowid)
+        return at + (int32_t)cat_hidden_column_count(r) - 1;
+    bool is_stamp = attnum == CATALOG_BIRTH || attnum == CATALOG_WRITER;
+    return is_stamp && r->has_stamps ? at + attnum - CATALOG_BIRTH : -1;
 }
 
 uint32_t row_width(const struct cat_relation *r)

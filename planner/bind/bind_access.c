@@ -153,7 +153,7 @@ void bind_access_read_whole(struct binder *b, const struct rel *rel)
         return;
     rel->access->reads_whole = true;
     for (uint32_t i = 0; i < rel->n_columns; i++)
-        if (rel->columns[i].attnum > 0 && rel->columns[i].attnum != CATALOG_ROWID)
+        if (rel->columns[i].attnum > 0 && !cat_is_hidden_column(rel->columns[i].attnum))
             column_set_add(b, &rel->access->read, rel->columns[i].attnum);
 }
 

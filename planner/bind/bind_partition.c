@@ -74,14 +74,14 @@ struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
     other->partitioned = false;
     other->columns = arena_memdup(b->arena, rel->columns, rel->n_columns * sizeof *rel->columns);
     for (struct rel_column *c = other->columns; c < other->columns + other->n_columns; c++) {
-        if (c->attnum == CATALOG_ROWID && !table->relation->hidden_rowid)
+        if (cat_is_hidden_column(c->attnum) && row_position(table->relation, c->attnum) < 0)
             c->attnum = REL_TABLEOID;
         if (c->attnum == REL_OF_HEIRS) {
             const struct cat_column *own = cat_column_named(table->relation, c->name);
             c->attnum = is_alike(c, own) ? own->attnum : REL_TABLEOID;
             continue;
         }
-        if (c->attnum < 0 || c->attnum == CATALOG_ROWID)
+        if (c->attnum < 0 || cat_is_hidden_column(c->attnum))
             continue;
         const struct cat_column *own = cat_column_named(
             table->relation, cat_column_at(rel->object->relation, c->attnum)->name);

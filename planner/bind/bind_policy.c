@@ -44,7 +44,7 @@ static struct rel *name_as_stored(struct binder *b, const struct rel *rel,
     for (uint32_t i = 0; i < rel->n_columns; i++) {
         int32_t attnum = rel->columns[i].attnum;
         named->columns[i].name = "";
-        named->n_visible = attnum > 0 && attnum != CATALOG_ROWID ? i + 1 : named->n_visible;
+        named->n_visible = attnum > 0 && !cat_is_hidden_column(attnum) ? i + 1 : named->n_visible;
         for (uint32_t k = 0; k < ast_count(alias->columns); k++) {
             struct stored_alias entry = stored_name_alias(ast_string_at(alias->columns, k));
             if (entry.attnum == attnum)
@@ -232,7 +232,8 @@ static struct expr *show_column(struct binder *b, const struct rel_access *acces
     const struct rel_column *c = &inner->columns[at];
     /* A read of any system column is recorded as a read of tableoid. ctid is computed from the row
      * key. */
-    int32_t noted_as = c->attnum == REL_KEY ? REL_TABLEOID : c->attnum;
+    int32_t noted_as =
+        c->attnum == REL_KEY || c->attnum == CATALOG_WRITER ? REL_TABLEOID : c->attnum;
     if (!is_barrier || b->opt->for_cursor || access->reads_whole || c->attnum == REL_TABLEOID ||
         column_set_has(&access->read, noted_as))
         return rel_column_expr(b, inner, at);

@@ -49,7 +49,7 @@ static void add_presence_column(struct binder *b, struct rel *rel)
         if (rel->query && i < rel->n_visible)
             q->targets[i] = rel->query->targets[i];
         q->targets[i].name = c->name;
-        q->targets[i].expr = has_value && c->attnum >= 0 && c->attnum != CATALOG_ROWID
+        q->targets[i].expr = has_value && c->attnum >= 0 && !cat_is_hidden_column(c->attnum)
                                  ? rel_column_expr(b, inner, i)
                                  : expr_const_null(b->arena, c->type, c->typmod);
         rel->columns[i] = *c;

@@ -46,7 +46,7 @@ void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_obje
 {
     const struct cat_relation *r = obj->relation;
     rel->partitioned = !only && (r->partition_key.n || inherit_has_children(b->view, obj));
-    rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 3);
+    rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 5);
     rel->n_columns = 0;
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
@@ -59,6 +59,10 @@ void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_obje
                                                              .attnum = c->attnum};
     }
     rel->n_visible = rel->n_columns;
+    for (int32_t stamp = CATALOG_BIRTH;
+         stamp <= CATALOG_WRITER && (r->has_stamps || rel->partitioned); stamp++)
+        rel->columns[rel->n_columns++] =
+            (struct rel_column){.name = "", .type = TYPE_INT8, .typmod = -1, .attnum = stamp};
     if (r->hidden_rowid || rel->partitioned)
         rel->columns[rel->n_columns++] = (struct rel_column){
             .name = "", .type = TYPE_INT8, .typmod = -1, .attnum = CATALOG_ROWID};

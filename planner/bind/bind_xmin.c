@@ -6,6 +6,7 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/routine.h"
 #include "types/func/func_oid.h"
 #include "types/func/func_trait.h"
@@ -21,9 +22,32 @@ static bool is_call_with(const struct expr *e, uint32_t traits)
     return (e->op == EXPR_FUNC || e->op == EXPR_AGG) && func_has_trait(e->func, traits);
 }
 
+static struct expr *make_low_half(struct binder *b, struct expr *id)
+{
+    struct expr *args[] = {id, expr_const_int(b->arena, TYPE_INT8, UINT32_MAX)};
+    struct expr *xid = expr_new(b->arena, EXPR_RELABEL, TYPE_XID, -1, 1);
+    xid->args[0] = expr_call(b->arena, FN_INT8AND, TYPE_INT8, args, 2);
+    return xid;
+}
+
+/* The call keeps the hidden column from counting as a plain one, which a view could write. */
+struct expr *bind_xmin_of_writer(struct binder *b, struct expr *writer)
+{
+    return make_low_half(b, writer);
+}
+
+/* No cast of SQL turns a bigint into an xid. */
+static bool is_stamp(const struct expr *e)
+{
+    return e->op == EXPR_RELABEL && e->type == TYPE_XID && e->args[0]->op == EXPR_FUNC &&
+           e->args[0]->func == FN_INT8AND && e->args[0]->args[0]->op == EXPR_COLUMN;
+}
+
 /* Returns whether `e` only converts its first argument, or takes the lowest 32 bits of it. */
 static bool is_cast(const struct expr *e)
 {
+    if (is_stamp(e))
+        return false;
     bool is_modulo = e->op == EXPR_FUNC && e->func == FN_INT8MOD;
     if (is_modulo || (e->op == EXPR_FUNC && e->func == FN_INT8AND))
         return e->args[1]->op == EXPR_CONST &&
@@ -72,9 +96,10 @@ static bool is_field(const struct binder *b, const struct expr *e)
 }
 
 struct source {
-    const struct expr *xmin; /* The digest or the field. It is NULL if the value is neither. */
+    const struct expr *xmin; /* The stamp, the digest or the field, or else NULL. */
     struct rel *table;       /* The table of a digest. */
     bool is_indirect;        /* The value is the output of a subquery. */
+    bool is_real;            /* The value is a stamp. */
 };
 
 static struct source find_source(const struct binder *b, const struct expr *e)
@@ -83,8 +108,12 @@ static struct source find_source(const struct binder *b, const struct expr *e)
     for (uint32_t step = 0; e && step < STEPS_MAX; step++) {
         if (e->op == EXPR_FUNC && e->func == FN_CAIRN_ROW_VERSION && e->extra)
             return (struct source){e, e->extra, is_indirect};
-        if (is_field(b, e))
-            return (struct source){e, NULL, is_indirect};
+        if (is_stamp(e))
+            return (struct source){e, NULL, is_indirect, true};
+        if (is_field(b, e)) /* The binder does not know the trigger's table. */
+            return (struct source){
+                e, NULL, is_indirect,
+                !catalog_next_by_trait(b->view->catalog, TRAIT_NO_STAMPS, &(uint64_t){0})};
 
         is_indirect |= e->op == EXPR_COLUMN || e->op == EXPR_SUBQUERY;
         e = is_cast(e) ? e->args[0] : find_definition(b, e);
@@ -92,11 +121,15 @@ static struct source find_source(const struct binder *b, const struct expr *e)
     return (struct source){0};
 }
 
-/* Schema browsers order the rows of the catalogs by age(xmin), and read them all again if it is
- * 0. */
+static bool is_catalog_row(struct source source)
+{
+    return source.table && source.table->object->relation->system;
+}
+
+/* Returns whether the value stands for the ID of a transaction that is not known. */
 static bool is_user_row(struct source source)
 {
-    return source.xmin && !(source.table && source.table->object->relation->system);
+    return source.xmin && !source.is_real && !is_catalog_row(source);
 }
 
 struct id_search {
@@ -153,10 +186,7 @@ static struct expr *make_full_id(struct binder *b)
 
 static struct expr *make_short_id(struct binder *b)
 {
-    struct expr *args[] = {make_full_id(b), expr_const_int(b->arena, TYPE_INT8, UINT32_MAX)};
-    struct expr *xid = expr_new(b->arena, EXPR_RELABEL, TYPE_XID, -1, 1);
-    xid->args[0] = expr_call(b->arena, FN_INT8AND, TYPE_INT8, args, 2);
-    return xid;
+    return make_low_half(b, make_full_id(b));
 }
 
 static bool is_same_rel(const struct rel *a, const struct rel *b)
@@ -287,6 +317,18 @@ static struct expr *rewrite_equality(struct binder *b, const struct expr *writte
     return let;
 }
 
+/* Returns the test for an own row if a stamp is compared with a value that can be a full ID, or
+ * else NULL. An upgraded cluster has IDs of over 32 bits from the start. */
+static struct expr *compare_with_short_id(struct binder *b, const struct expr *written, int side)
+{
+    const struct expr *xmin = written->args[side];
+    const struct oper_info *equals = oper_exact("=", xmin->type, xmin->type);
+    if (!equals || !takes_full_id(xmin))
+        return NULL;
+    return expr_oper(b->arena, equals, expr_clone(b->arena, xmin),
+                     substitute(b, written, side, make_short_id(b))->args[side]);
+}
+
 static bool is_zero(const struct expr *e)
 {
     while (is_cast(e))
@@ -356,13 +398,16 @@ static struct expr *rewrite_operator(struct binder *b, struct scope *s, struct e
     if (!source.xmin || find_source(b, e->args[!side]).table)
         return e;
     struct id_search id = search_id(b, e->args[!side]);
-    struct expr *is_own =
-        id.is_possible && !source.is_indirect ? make_own_test(b, s, source) : NULL;
+    struct expr *is_own = NULL;
+    if (id.is_possible && source.is_real)
+        is_own = compare_with_short_id(b, e, side);
+    else if (id.is_possible && !source.is_indirect)
+        is_own = make_own_test(b, s, source);
     if (is_own)
         return rewrite_equality(b, e, side, is_unequal || (e->op == EXPR_DISTINCT && !e->sub),
                                 is_own);
 
-    b->xmin.refused_count += id.is_certain;
+    b->xmin.refused_count += id.is_certain && !source.is_real;
     return e;
 }
 
@@ -407,8 +452,15 @@ void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e)
             if (!compares_age(b, written->args[i]))
                 rewrite_comparison(b, s, &written->args[i]);
     } else if (written->op == EXPR_IN || written->op == EXPR_ANY_ARRAY) {
-        if (find_source(b, written->args[0]).xmin && search_id(b, written).is_certain)
+        struct source source = find_source(b, written->args[0]);
+        if (source.xmin && !source.is_real && search_id(b, written).is_certain)
             b->xmin.refused_count++;
+    } else if (written->op == EXPR_FUNC && written->func == FN_AGE_XID &&
+               is_catalog_row(find_source(b, written->args[0]))) {
+        /* Schema browsers read the rows of the catalogs again if their age is 0. */
+        *e = make_case(b, expr_null_test(b->arena, written->args[0], true),
+                       expr_const_int(b->arena, TYPE_INT4, 0),
+                       expr_const_null(b->arena, TYPE_INT4, -1));
     } else if (is_extreme_age(b, written)) {
         rewrite_age(b, s, &written->args[0]);
     } else if (needs_real_id(written)) {

@@ -1,7 +1,8 @@
 /* bind_xmin.h: gives xmin its meaning where it is used as a transaction ID.
  *
- * The value of xmin is a digest of the row (decisions/catalog.md). Storage can also tell whether
- * the current transaction has written a row, which is all that most other uses ask:
+ * A stamp needs only one rewrite, which lets it equal all 64 bits of the transaction's own ID. For
+ * a table without stamps, xmin is a digest of the row (row-stamps.md). Storage can also tell
+ * whether the current transaction has written a row, which is all that most other uses ask:
  *
  *     xmin = v       CASE WHEN <the transaction's ID> = v THEN <own row> ELSE xmin = v END
  *     age(xmin)      (NOT <own row>)::int, as a result column, in min() and max(), or compared with
@@ -27,6 +28,8 @@ struct bind_xmin {
     const struct rel *written, *conflicting;
 };
 
+/* Returns xmin for the column CATALOG_WRITER. */
+struct expr *bind_xmin_of_writer(struct binder *b, struct expr *writer);
 /* Rewrites *e, an expression that has just been bound, if it is one of the forms above. */
 void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e);
 /* Notes that the statement orders rows by `e`. */

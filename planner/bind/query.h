@@ -39,8 +39,7 @@ struct rel_column {
     uint32_t type;
     int32_t typmod;
     uint32_t collation;
-    int32_t
-        attnum; /* TABLE: attnum; CATALOG_ROWID for the hidden row id, REL_KEY for the key bytes */
+    int32_t attnum; /* TABLE: attnum; or that of a hidden column, or REL_KEY for the key bytes */
 };
 /* Pseudo attnums. REL_OF_HEIRS: a column that tables below this one have, by its name and type.
  * REL_PRESENT: a column of a subquery that is always true, unless an outer join makes it null. */

@@ -12,6 +12,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/stored_tree.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
@@ -268,7 +269,18 @@ static void omit_estimates(struct binder *b, const struct cat_relation *pg_class
             fields[i] = expr_const_null(b->arena, fields[i]->type, -1);
 }
 
-/* Binds xmin as a digest of the row's values (decisions/catalog.md). */
+/* Returns the column CATALOG_WRITER, or NULL if a table that `rel` reads has no stamps yet. */
+static struct expr *find_writer(struct binder *b, struct rel *rel)
+{
+    const struct cat_object **family = &rel->object;
+    uint32_t count = rel->partitioned ? inherit_family(b->view, rel->object, b->arena, &family) : 1;
+    for (uint32_t i = 0; i < count; i++)
+        if (!family[i]->relation->has_stamps && (!i || !family[i]->relation->is_foreign))
+            return NULL;
+    return rel_attnum_expr(b, rel, CATALOG_WRITER);
+}
+
+/* Binds xmin as the row's stamp, or else as a digest of its values (row-stamps.md). */
 static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
                      const struct ast_node *at, struct expr **out, struct err *err)
 {
@@ -287,12 +299,18 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
         return bind_error(b, at, err);
     }
     bind_access_read_system(b, rel);
+    b->xmin.is_used = true;
+    struct expr *writer = find_writer(b, rel);
+    if (writer) {
+        *out = scope_outer(b, s, owner, bind_xmin_of_writer(b, writer));
+        return 0;
+    }
+
     struct expr *row = bind_whole_row(b, rel);
     if (system_layout_public_oid(rel->object->oid) == CLASS_RELATION)
         omit_estimates(b, rel->object->relation, row);
     struct expr *digest = expr_call(b->arena, FN_CAIRN_ROW_VERSION, TYPE_XID, &row, 1);
     digest->extra = rel; /* See bind_xmin.c. */
-    b->xmin.is_used = true;
     *out = scope_outer(b, s, owner, digest);
     return 0;
 }

@@ -175,6 +175,7 @@ struct cat_relation {
     bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
     bool row_security, force_row_security; /* policy.h */
     bool hidden_rowid; /* no primary key: keyed by a row id no one sees (column id CATALOG_ROWID) */
+    bool has_stamps;   /* Its schema has the columns CATALOG_BIRTH and CATALOG_WRITER. */
     uint32_t n_columns;
     struct cat_column *columns;
     uint32_t n_indexes;
@@ -207,13 +208,31 @@ struct cat_relation {
     const struct stat_table *statistics; /* of ANALYZE (planner/stat/stat.h); NULL = none */
 };
 
-/* Column ids in storage beside attnums: the hidden row id, and the opaque key bytes of key part i
- * (index: of that index). */
+/* Column ids in storage beside attnums: the stamps (docs/internals/row-stamps.md), the hidden row
+ * id, and the opaque key bytes of key part i (index: of that index). */
 enum {
+    CATALOG_BIRTH = 999998,  /* When the row was inserted. */
+    CATALOG_WRITER = 999999, /* The low 32 bits of the ID of the last transaction that wrote it. */
     CATALOG_ROWID = 1000000,
     CATALOG_OPAQUE = 1000001 /* + part */,
     CATALOG_EXPR = 1001000 /* + part: value of an expression part */
 };
+
+/* The counter of transaction IDs is the sequence with this OID in the database 0. */
+enum { CATALOG_SEQUENCE_TXID = 0, CATALOG_TXID_FIRST = 1000 };
+
+/* Returns whether an attnum is that of a stamp or of the hidden row ID. */
+static inline bool cat_is_hidden_column(int32_t attnum)
+{
+    return attnum >= CATALOG_BIRTH;
+}
+
+/* Returns how many hidden columns follow the live ones in a full row: first the stamps, and then
+ * the row ID. */
+static inline uint32_t cat_hidden_column_count(const struct cat_relation *r)
+{
+    return (r->has_stamps ? 2 : 0) + r->hidden_rowid;
+}
 
 struct cat_role {
     bool superuser, login, create_db, create_role, no_inherit, replication, bypass_rls;

@@ -264,6 +264,8 @@ static void change_relation_traits(const struct change *c)
     const struct cat_relation *r = table->relation;
     if (r->schema)
         change_trait(c, TRAIT_STORAGE, r->schema->id);
+    if (r->schema && !r->has_stamps && !r->is_foreign)
+        change_trait(c, TRAIT_NO_STAMPS, table->oid);
     if (r->schema && is_reference(r))
         change_trait(c, TRAIT_REFERENCE, table->oid);
     if (r->distribution_column)

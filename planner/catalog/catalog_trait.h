@@ -20,6 +20,7 @@ enum catalog_trait {
     TRAIT_SORT_KEYS,    /* A table that stores sort keys. The value is catalog_sort_key_id. */
     TRAIT_REFERENCE,    /* A reference table. The value is its OID. */
     TRAIT_LIBRARY,      /* A table with a library stamp or older results. The value is its OID. */
+    TRAIT_NO_STAMPS,    /* A table whose rows lack stamps. The value is its OID. */
 };
 
 /* Returns a hash of the database, collation and key version if the key of the table's index is

@@ -15,6 +15,28 @@ const struct cat_index *phys_primary(const struct cat_relation *r)
     return r->n_indexes && r->indexes[0].primary ? &r->indexes[0] : NULL;
 }
 
+int32_t phys_serial_key(const struct cat_relation *r)
+{
+    const struct cat_index *key = phys_primary(r);
+    if (!key)
+        return CATALOG_ROWID;
+
+    const struct cat_column *c = key->n_keys == 1 ? cat_column_at(r, key->keys->attnum) : NULL;
+    bool is_integer =
+        c && (c->type_oid == TYPE_INT2 || c->type_oid == TYPE_INT4 || c->type_oid == TYPE_INT8);
+    return is_integer && (c->sequence_oid || c->identity) && !key->keys->desc ? c->attnum : 0;
+}
+
+/* An index keeps the layout that it was built with. */
+static bool has_births(const struct cat_relation *r, const struct cat_index *index)
+{
+    if (!r->has_stamps || index->form != INDEX_ORDERED)
+        return false;
+    if (!index->schema)
+        return !phys_serial_key(r);
+    return index->schema->columns[index->schema->n_columns - 1].id == CATALOG_BIRTH;
+}
+
 static struct phys_part make_part(const struct cat_key_part *k, const struct cat_column *c,
                                   uint32_t at)
 {
@@ -164,6 +186,16 @@ static void add_attribute(struct columns *out, const struct cat_relation *r, int
     }
 }
 
+/* A row from before its table had stamps is the oldest, and is frozen in PostgreSQL's terms. */
+static void add_stamps(struct columns *out)
+{
+    enum { FROZEN_XID = 2 };
+    add_column(out, CATALOG_BIRTH, PHYS_INT64, -1);
+    out->items[out->n - 1].absent = datum_i64(0);
+    add_column(out, CATALOG_WRITER, PHYS_INT64, -1);
+    out->items[out->n - 1].absent = datum_i64(FROZEN_XID);
+}
+
 static uint16_t place_of(const struct columns *c, uint32_t id)
 {
     uint16_t at = 0;
@@ -219,11 +251,15 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
     for (uint32_t i = 0; table && i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             add_attribute(&c, r, r->columns[i].attnum, true);
+    if (table && r->has_stamps)
+        add_stamps(&c);
     for (uint32_t i = 0; ordered && i < n_parts; i++)
         if (parts[i].attnum && (parts[i].opaque || parts[i].tie))
             add_attribute(&c, r, parts[i].attnum, false);
     for (uint32_t i = 0; ordered && i < index->n_include; i++)
         add_attribute(&c, r, index->include[i], false);
+    if (ordered && has_births(r, index))
+        add_column(&c, CATALOG_BIRTH, PHYS_INT64, -1);
     if (layout_of(index)->has_payload)
         add_column(&c, CATALOG_EXPR + n_parts, PHYS_BYTES, -1);
     struct kv_schema *s = arena_new(arena, struct kv_schema);
@@ -253,6 +289,8 @@ bool phys_column(const struct cat_relation *r, const struct cat_index *index, in
     *column_id = (uint32_t)attnum;
     if (!index || index->primary)
         return true;
+    if (attnum == CATALOG_BIRTH)
+        return has_births(r, index);
     for (uint32_t i = 0; i < index->n_keys; i++)
         if (index->keys[i].attnum == attnum)
             return true;

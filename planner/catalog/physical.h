@@ -1,6 +1,7 @@
 /* physical.h: how a relation lies in storage: the kv_schema of a table and of its indexes.
  *
- * Table. One column per live SQL column, id = attnum. Key: the primary key's columns, or the hidden
+ * Table. One column per live SQL column, id = attnum, and the stamps.
+ * Key: the primary key's columns, or the hidden
  * row id (CATALOG_ROWID). Index. Key: its columns, then those of the table's key not already there.
  * A unique index's trailing table-key parts are key columns of their own (ids from CATALOG_TIE),
  * null unless a unique column is null, and the table's key columns are value columns under their
@@ -56,6 +57,9 @@ struct phys_part phys_distribution_part(const struct cat_relation *r);
 /* Can column `attnum` be read from this index (NULL: the table)? Gives its stable id. */
 bool phys_column(const struct cat_relation *r, const struct cat_index *index, int32_t attnum,
                  uint32_t *column_id);
+/* Returns the attnum of the table's key if that rises with each inserted row, or else 0. The
+ * ordered indexes of any other table have the births of its rows as their last column. */
+int32_t phys_serial_key(const struct cat_relation *r);
 const struct cat_index *phys_primary(const struct cat_relation *r); /* NULL = hidden row id */
 
 #endif

@@ -191,12 +191,27 @@ static bool has_key_parts(const struct check *c, struct plan_list list)
     return true;
 }
 
+static bool has_birth_order(struct check *c, const struct plan_op *op)
+{
+    const struct plan_birth_order *order = &op->by_birth;
+    if (!order->rows_max)
+        return true;
+
+    bool is_valid = (op->kind == PLAN_OP_SCAN || op->kind == PLAN_OP_KEY_SCAN ||
+                     op->kind == PLAN_OP_LOOKUP_JOIN) &&
+                    order->column <= op->n_cols && has_list(c, order->ties);
+    for (uint32_t i = 0; is_valid && i < order->ties.n; i++)
+        is_valid = plan_list_get(c->plan, order->ties, i) < op->n_cols;
+    return is_valid;
+}
+
 static bool check_scan(struct check *c, const struct plan_scan *s)
 {
     if (s->schema >= c->head->schemas.n || !has_list(c, s->columns) ||
         !has_structs(c, s->spans, sizeof(struct plan_span)) ||
         !has_structs(c, s->tests, sizeof(struct plan_test)) || !has_key_parts(c, s->key) ||
-        !has_program(c, s->filter) || s->columns.n + (s->with_key ? 1u : 0u) != s->op.n_cols)
+        !has_program(c, s->filter) ||
+        s->columns.n + (s->with_key ? 1u : 0u) != s->op.n_cols + plan_op_reads_birth(&s->op))
         return false;
     for (uint32_t i = 0; i < s->spans.n; i++) {
         const struct plan_span *span =
@@ -403,8 +418,9 @@ static int check_op(void *arg)
         return bad(c, "unknown operator");
     if (op->id >= c->head->n_ops || op->pipeline >= c->head->n_pipelines)
         return bad(c, "an operator number is out of range");
-    if (op->n_children > 2 ||
-        !has_range(c, op->cols, (uint64_t)op->n_cols * sizeof(struct plan_col)))
+    if (op->n_children > 2 || !has_birth_order(c, op) ||
+        !has_range(c, op->cols,
+                   ((uint64_t)op->n_cols + plan_op_reads_birth(op)) * sizeof(struct plan_col)))
         return bad(c, "an operator's columns are out of bounds");
     uint32_t n[2] = {0, 0};
     for (uint32_t i = 0; i < op->n_children; i++) {

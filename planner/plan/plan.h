@@ -232,6 +232,15 @@ struct plan_work {
 };
 
 /* Every operator starts with this. */
+/* Puts the rows of a SCAN, KEY_SCAN or LOOKUP_JOIN into the order of their insertion, if there are
+ * few (executor/birth_order.h). */
+struct plan_birth_order {
+    uint16_t rows_max; /* It is 0 if the rows are returned as they come. */
+    /* The column to sort by. If it is n_cols, the operator reads it in addition to its output. */
+    uint16_t column;
+    struct plan_list ties; /* Only neighbors that are equal in these columns change places. */
+};
+
 struct plan_op {
     uint16_t kind; /* enum plan_op_kind */
     uint16_t pipeline;
@@ -243,10 +252,16 @@ struct plan_op {
     float rows_est;
     float start_est, cost_est; /* of the subtree, microseconds: to the first row, to the last */
     struct plan_work work;
+    struct plan_birth_order by_birth;
     plan_off title;   /* EXPLAIN's line, e.g. "Index Scan using t_pkey on t"; only in plans made for
                          EXPLAIN */
     plan_off details; /* EXPLAIN's further lines, '\n' separated */
 };
+
+static inline bool plan_op_reads_birth(const struct plan_op *op)
+{
+    return op->by_birth.rows_max && op->by_birth.column == op->n_cols;
+}
 
 /* ---- access ---------------------------------------------------------------------------------- */
 

@@ -140,13 +140,15 @@ struct plan_target {
     uint32_t table_oid;
     plan_off schema_name, table_name;
     uint32_t n_row;                /* columns of the full row */
+    uint32_t width;                /* Those of them that precede the hidden ones. */
     struct plan_list column_names; /* per full-row position */
     struct plan_list row_cols;     /* offsets of struct plan_col per full-row position */
     struct plan_list indexes;      /* offsets of struct plan_target_index; [0] = the table */
     struct plan_list not_null;     /* full-row positions */
     struct plan_list checks;       /* offsets of struct plan_check */
     struct plan_list foreign_keys; /* offsets of struct plan_foreign_key, in firing order */
-    bool hidden_rowid;
+    bool hidden_rowid;             /* The last column of the full row is a row ID. */
+    bool has_stamps; /* The full row has the birth at `width`, and the writer after it. */
     plan_off distribution;      /* struct plan_key_part that gives new row IDs their bucket, or 0 */
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list virtuals;  /* The full-row positions of the virtual columns. */
@@ -169,8 +171,8 @@ struct plan_role {
 };
 
 /* INSERT. Child gives full rows (defaults already projected; generated columns are nulls and the
- * hidden row id is missing: the operator makes them). RETURNING is a PROJECT above: the operator's
- * output is the full row as stored. */
+ * hidden columns are missing: the operator makes them). RETURNING is a PROJECT above: the
+ * operator's output is the full row as stored. */
 struct plan_insert {
     struct plan_op op;
     plan_off target; /* struct plan_target */

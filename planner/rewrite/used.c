@@ -55,6 +55,10 @@ static void mark_rel(struct planner *p, struct query *q, struct rel *rel)
 {
     p->known[rel->number].query = q;
     p->known[rel->number].is_in_from = true;
+    /* A lock compares births, so that it does not take another row that has the key by then. */
+    for (uint32_t i = rel->n_visible; rel->lock && i < rel->n_columns; i++)
+        if (rel->kind == REL_TABLE && rel->columns[i].attnum == CATALOG_BIRTH)
+            p->used[rel->number][i / 64] |= (uint64_t)1 << (i % 64);
     for (uint32_t i = 0; i < rel->n_args; i++)
         mark(p, rel->args[i]);
     for (uint32_t i = 0; i < rel->n_rows * rel->n_columns; i++)

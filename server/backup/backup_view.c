@@ -84,7 +84,7 @@ bool backup_view_is_sound(const struct cat_relation *r)
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
         bool has_type = c->dropped || c->type_oid >= CATALOG_OID_FIRST || type_info(c->type_oid);
-        if (!has_type || c->attnum <= (i ? c[-1].attnum : 0) || c->attnum >= CATALOG_ROWID)
+        if (!has_type || c->attnum <= (i ? c[-1].attnum : 0) || cat_is_hidden_column(c->attnum))
             return false;
     }
     for (uint32_t i = 0; i < r->n_indexes; i++)

@@ -9,10 +9,12 @@
 #include "server/backup/standby_rows.h"
 #include "server/backup/standby_source.h"
 #include "server/backup/standby_step.h"
+#include "server/catalog/catalog_store.h"
 #include "server/job/job_archive.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_cluster_role.h"
 #include "server/security/login.h"
+#include "server/session/session_txid.h"
 #include "storage/kv_schema.h"
 
 enum { TICK_OBJECT = 200, ROLE_POLL_NS = 100000000 };
@@ -214,7 +216,8 @@ static int delete_sequences(struct standby_step *step, struct err *err)
     const struct cat_object *obj;
     struct buf key = {0};
     uint8_t result;
-    int rc = 0;
+    int rc = catalog_store_remove_txid_counter(sb->task, sb->d.txn, err);
+    session_txids_discard(sb->s->node);
     for (uint64_t at = 0; !rc && (obj = catalog_next(sb->d.view->catalog, &at));
          task_tick(sb->task, 1)) {
         if (!obj->relation || !obj->relation->sequence)

@@ -79,10 +79,10 @@ static int answer_setting(struct host_answer *a, bool missing_ok, struct err *er
         return 0;
     }
     buf_done(&out);
+    a->host->session->txn.has_missed_setting = true; /* A routine may catch the error. */
     if (!missing_ok)
         return err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
                        name);
-    a->host->session->txn.has_missed_setting = true;
     answer_null(a);
     return 0;
 }
@@ -218,13 +218,6 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
         return 0;
     case HOST_CURSOR_KEY:
         return s->above->cursor_key(a->host, a->args, a->arena, a->out, err);
-    case HOST_TXID_CURRENT_IF_ASSIGNED:
-    case HOST_PG_CURRENT_XACT_ID_IF_ASSIGNED:
-        if (session_has_txid(s))
-            answer_int(a, session_txid(s));
-        else
-            answer_null(a);
-        return 0;
     case HOST_CURRENT_QUERY:
         answer_text(a, s->query);
         return 0;
@@ -324,12 +317,6 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_PG_IS_IN_RECOVERY:
         answer_bool(a, sql_node_is_in_recovery(s->node));
-        return 0;
-    case HOST_TXID_CURRENT:
-    case HOST_PG_CURRENT_XACT_ID:
-        if (session_forbid_recovery(s, "pg_current_xact_id()", err))
-            return err->code;
-        answer_int(a, session_txid(s));
         return 0;
     case HOST_INET_SERVER_PORT:
     case HOST_INET_CLIENT_PORT:
@@ -451,6 +438,20 @@ static int export_snapshot(struct task *task, struct host_answer *a, struct err 
     return 0;
 }
 
+static int answer_txid(struct task *task, struct host_answer *a, bool assigns, struct err *err)
+{
+    struct session *s = a->host->session;
+    if (!assigns && !session_has_txid(s)) {
+        answer_null(a);
+        return 0;
+    }
+    if ((assigns && session_forbid_recovery(s, "pg_current_xact_id()", err)) ||
+        session_txid_request(task, s, err))
+        return err->code;
+    answer_int(a, (int64_t)s->txn.txid);
+    return 0;
+}
+
 static int answer_txid_status(struct task *task, struct host_answer *a, struct err *err)
 {
     const char *status;
@@ -458,6 +459,16 @@ static int answer_txid_status(struct task *task, struct host_answer *a, struct e
         return err->code;
     answer_text(a, status);
     return 0;
+}
+
+static int txid_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
+{
+    if (func == HOST_XID_AGE)
+        return session_txid_age(task, a->host->session, (uint32_t)a->args[0].u.i64, &a->out->u.i32,
+                                err);
+    if (func == HOST_TXID_STATUS || func == HOST_PG_XACT_STATUS)
+        return answer_txid_status(task, a, err);
+    return answer_txid(task, a, func == HOST_TXID_CURRENT || func == HOST_PG_CURRENT_XACT_ID, err);
 }
 
 /* Both fields are null for a sequence that the user may not read. */
@@ -547,9 +558,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return host_stat_call(task_running(), &a, func, err);
     case HOST_PG_BLOCKING_PIDS ... HOST_PG_STAT_STATEMENTS_RESET:
         return host_stat_call(task, &a, func, err);
-    case HOST_TXID_STATUS:
-    case HOST_PG_XACT_STATUS:
-        return answer_txid_status(task, &a, err);
+    case HOST_TXID_CURRENT ... HOST_PG_XACT_STATUS:
+        return txid_call(task, &a, func, err);
     case HOST_TXID_CURRENT_SNAPSHOT ... HOST_PG_CURRENT_SNAPSHOT:
         return host_snapshot_current(task, h, arena, out, err);
     case HOST_PG_EXPORT_SNAPSHOT:

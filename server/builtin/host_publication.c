@@ -155,8 +155,9 @@ int host_publication_emit_message(struct task *task, struct host_answer *a, stru
     hlc_time ts = hlc_now(store_hlc(s->node->store));
     if (session_forbid_recovery(s, "pg_logical_emit_message()", err))
         return err->code;
-    if (a->args[0].u.b) /* A new slot waits for the transactions that have an ID. */
-        (void)session_txid(s);
+    /* A new slot waits for the transactions that have an ID. */
+    if (a->args[0].u.b && session_txid_assign(task, s, err))
+        return err->code;
     if (has_slot(s) && (a->args[0].u.b ? append_message(task, a, session_kv(s), err)
                                        : commit_message(task, a, &ts, err)))
         return err->code;

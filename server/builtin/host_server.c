@@ -55,7 +55,9 @@ static int answer_checkpoint(struct host_answer *a, struct err *err)
     struct datum timeline = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = 1};
     if (answer_current_lsn(&(struct host_answer){.host = a->host, .out = &lsn}, err))
         return err->code;
-    uint64_t txid = session_txid_after(s->node, hlc_now(store_hlc(s->node->store)));
+    uint64_t txid = 0;
+    if (session_txid_next(task_running(), s, hlc_now(store_hlc(s->node->store)), &txid, err))
+        return err->code;
     const char *next_xid = arena_printf(a->arena, "%u:%u", (uint32_t)(txid >> 32), (uint32_t)txid);
     const char *file = arena_printf(a->arena, "00000001%08X%08X", (uint32_t)(lsn.u.i64 >> 32),
                                     (uint32_t)lsn.u.i64 / WAL_SEGMENT_BYTES);

@@ -49,6 +49,13 @@ static int serve_running(struct task *task, void *ctx, const struct rpc_in *in, 
     struct node_set members = node_set_take(&request), absent = node_set_take(&request);
     if (request.bad || !out)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request for running transactions");
+
+    /* A node that has not yet heard of the new version must not take its clock to the counter. */
+    enum { AHEAD_US_MAX = 60 * 1000 * 1000 };
+    if (!session_txids_are_counted(node) &&
+        xmax > session_txid_after(node, read_ts + hlc_make(AHEAD_US_MAX, 0)))
+        return refuse(store_node_id(node->store), err);
+
     if (!txid_table_report(node->txids, read_ts, xmax, &out->msg))
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "the snapshot is older than the node's record of transactions");
@@ -141,16 +148,19 @@ static struct txid_snapshot *encode(struct collection *c)
 static int compute(struct task *task, struct session *s, hlc_time read_ts, struct arena *arena,
                    struct err *err)
 {
-    struct collection c = {read_ts, session_txid_after(s->node, read_ts)};
+    struct collection c = {read_ts};
     struct prepared_txn_info *prepared = NULL;
     uint32_t count = 0;
-    int rc = prepared_txn_list(task, s, arena, &prepared, &count, err);
+    int rc = session_txid_next(task, s, read_ts, &c.xmax, err);
+    if (!rc)
+        rc = prepared_txn_list(task, s, arena, &prepared, &count, err);
     for (uint32_t i = 0; !rc && i < count; i++)
         if (prepared[i].txid)
             buf_put_le64(&c.running, prepared[i].txid);
     if (!rc)
         rc = ask_nodes(task, s->node, &c, err);
-    /* IDs can run ahead of the clock. Only the clock keeps an absent node from assigning them. */
+    /* A later ID can have committed below the snapshot. An absent node could still assign those
+     * below it. */
     if (!rc && c.highest_ended >= c.xmax && !node_set_count(c.absent)) {
         c.xmax = c.highest_ended + 1;
         rc = ask_nodes(task, s->node, &c, err);

@@ -444,13 +444,16 @@ enum {
     OID_PUBLIC_TEMPLATE1 = 16386
 };
 
-static int create_object(struct task *task, struct kv_txn *txn, uint32_t class_oid, uint32_t oid,
-                         uint32_t db_oid, const char *name, const char *comment, struct err *err)
+static int create_object(struct task *task, struct kv_txn *txn, uint32_t level, uint32_t class_oid,
+                         uint32_t oid, uint32_t db_oid, const char *name, const char *comment,
+                         struct err *err)
 {
     struct cat_object *obj = cat_object_create(class_oid, oid, db_oid, name);
     obj->owner = OID_ROLE_CAIRN;
     if (comment)
         obj->comment = arena_strdup(obj->arena, comment);
+    if (class_oid == CLASS_DATABASE && level >= LIBC_COLLATION_LEVEL)
+        database_locale_set(obj, &(struct database_locale){.libc = DATABASE_LIBC});
     if (class_oid == CLASS_ROLE) {
         obj->role = arena_new(obj->arena, struct cat_role);
         *obj->role = (struct cat_role){
@@ -461,7 +464,8 @@ static int create_object(struct task *task, struct kv_txn *txn, uint32_t class_o
     return rc;
 }
 
-static int create_first_objects(struct task *task, struct kv_txn *txn, struct err *err)
+static int create_first_objects(struct task *task, struct kv_txn *txn, uint32_t level,
+                                struct err *err)
 {
     static const struct {
         uint32_t class_oid, oid, db;
@@ -478,7 +482,7 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct er
          "standard public schema"},
     };
     for (size_t i = 0; i < sizeof first / sizeof *first; i++) {
-        int rc = create_object(task, txn, first[i].class_oid, first[i].oid, first[i].db,
+        int rc = create_object(task, txn, level, first[i].class_oid, first[i].oid, first[i].db,
                                first[i].name, first[i].comment, err);
         if (rc)
             return rc;
@@ -486,7 +490,41 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct er
     return 0;
 }
 
-static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
+/* Writes the row of the counter of transaction IDs. NULL deletes it. */
+static int write_txid_counter(struct task *task, struct kv_txn *txn, const struct datum *first,
+                              struct err *err)
+{
+    const struct datum parts[] = {datum_i64(0), datum_i64(CATALOG_SEQUENCE_TXID)};
+    const struct datum is_called = {.kind = PHYS_BOOL, .dec_scale = -1};
+    struct buf key = {0};
+    struct bytes_view view = make_key(parts, 2, &key);
+    struct arena arena;
+    struct vec columns[2];
+    arena_init(&arena, NULL);
+    if (first) {
+        vec_const(&columns[0], first, 1, &arena);
+        vec_const(&columns[1], &is_called, 1, &arena);
+    }
+
+    struct kv_write write = {.schema = catalog_storage_schema(CATALOG_SEQUENCE),
+                             .op = first ? KV_PUT : KV_DELETE,
+                             .n_rows = 1,
+                             .keys = &view,
+                             .columns = first ? columns : NULL,
+                             .read_ts = HLC_MAX};
+    uint8_t result = KV_ROW_OK;
+    int rc = kv_write(task, txn, &write, &result, err);
+    arena_done(&arena);
+    buf_done(&key);
+    return rc;
+}
+
+int catalog_store_remove_txid_counter(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    return write_txid_counter(task, txn, NULL, err);
+}
+
+static int create_all(struct task *task, struct kv_txn *txn, uint32_t level, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -503,11 +541,14 @@ static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
         rc = kv_stmt_begin(task, txn, schemas, 2, NULL, &read, err);
     }
     if (!rc)
-        rc = create_first_objects(task, txn, err);
+        rc = create_first_objects(task, txn, level, err);
     struct datum counter = datum_i64(CATALOG_COUNTER_OID), next = datum_i64(CATALOG_OID_FIRST_FREE);
     uint8_t result;
     if (!rc)
         rc = write_row(task, txn, CATALOG_COUNTER, KV_PUT, &counter, 1, &next, &result, err);
+    struct datum first_txid = datum_i64(CATALOG_TXID_FIRST);
+    if (!rc && level >= ROW_STAMP_LEVEL)
+        rc = write_txid_counter(task, txn, &first_txid, err);
     return rc;
 }
 
@@ -538,7 +579,7 @@ static int look_whether_present(struct task *task, struct kv *kv, bool *present,
     return again || *absent ? 0 : rc;
 }
 
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err)
+int catalog_store_bootstrap(struct task *task, struct kv *kv, uint32_t level, struct err *err)
 {
     struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
     for (;;) {
@@ -548,7 +589,7 @@ int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err)
             return rc;
         if (absent) {
             struct kv_txn *txn = kv_txn_begin(kv, &options);
-            rc = create_all(task, txn, err);
+            rc = create_all(task, txn, level, err);
             if (!rc)
                 rc = kv_commit(task, txn, NULL, err);
             else

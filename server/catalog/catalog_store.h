@@ -61,6 +61,10 @@ void catalog_news_done(struct catalog_news *news);
 
 /* Creates the fixed storages and the first objects where they are missing. Any number of nodes may
  * try at once. */
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
+int catalog_store_bootstrap(struct task *task, struct kv *kv, uint32_t level,
+                            struct err *err) MUST_CHECK;
+/* Makes room for the counter of another cluster, which may have had none (session_txid.h). */
+int catalog_store_remove_txid_counter(struct task *task, struct kv_txn *txn,
+                                      struct err *err) MUST_CHECK;
 
 #endif

@@ -474,7 +474,7 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     for (;;) {
         int rc = wait_to_serve(task, node, err);
         if (!rc)
-            rc = catalog_store_bootstrap(task, node->sql.kv, err);
+            rc = catalog_store_bootstrap(task, node->sql.kv, store_level(node->sql.store), err);
         if (!rc)
             rc = node_catalog_load(task, &node->sql, err);
         if (rc != ERR_SYSTEM_ERROR)

@@ -19,13 +19,6 @@ static bool streams_txids(struct session *s)
     return is_wanted;
 }
 
-static uint32_t assign_xid(struct session *s)
-{
-    if (!s->txn.txid)
-        txid_table_mark_implicit(s->node->txids, (uint64_t)session_txid(s));
-    return (uint32_t)s->txn.txid;
-}
-
 static int prepend(struct task *task, struct session *s, const struct change *change,
                    struct err *err)
 {
@@ -62,7 +55,10 @@ int commit_header_add(struct task *task, struct session *s, bool prepares, struc
     }
     if (!s->txn.kv || !kv_journal_has_records(s->txn.kv))
         return 0;
-    uint32_t xid = streams_txids(s) ? assign_xid(s) : 0;
+    bool has_xid = streams_txids(s);
+    if (has_xid && session_txid_assign(task, s, err))
+        return err->code;
+    uint32_t xid = has_xid ? (uint32_t)s->txn.txid : 0;
     struct change change = {.kind = CHANGE_BEGIN, .begin = {xid, s->replication.origin.commit_us}};
     return xid || s->replication.origin.commit_us ? prepend(task, s, &change, err) : 0;
 }

@@ -10,20 +10,12 @@
 
 enum { RECORD_WORK_UNITS = 10 };
 
-static bool wants_sequential_xids(const struct session *s)
-{
-    char value[SETTING_TEXT_MAX];
-    return session_settings_plain(s->settings, "decoding.sequential_xids", value, sizeof value) &&
-           strcmp(value, "on") == 0;
-}
-
 int decoder_open(struct task *task, struct session *s, struct slot *slot,
                  const struct plugin_option *options, struct decoder *out, struct err *err)
 {
     *out = (struct decoder){.context = {task, s},
                             .plugin = plugin_find(slot->plugin, err),
                             .slot = slot,
-                            .has_sequential_xids = wants_sequential_xids(s),
                             .reader = slot_backlog_open_reader(task, s->node, slot),
                             .start_lsn = slot->progress.confirmed_lsn};
     arena_init(&out->context.arena, &s->account);
@@ -121,7 +113,7 @@ static int pass_record(struct decoder *d, const struct kv_journal_record *record
     if (change.kind == CHANGE_RELATION)
         return keep_relation(c, change.table_oid, record, err);
     if (change.kind == CHANGE_BEGIN) {
-        c->xid = change.begin.xid && !d->has_sequential_xids ? change.begin.xid : c->xid;
+        c->xid = change.begin.xid ? change.begin.xid : c->xid;
         c->commit_us = change.begin.commit_us ? change.begin.commit_us : c->commit_us;
         return 0;
     }

@@ -12,7 +12,6 @@ struct decoder {
     struct kv_journal_reader *reader;
     uint64_t start_lsn; /* Transactions that commit below it are skipped. */
     bool has_begun;
-    bool has_sequential_xids; /* The consumer gets slot_xid instead of each ID. */
     struct arena record_arena;
 };
 

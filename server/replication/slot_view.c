@@ -58,10 +58,8 @@ static int add_slot(struct task *task, struct session *s, const struct slot *slo
         return 0;
     if (slot_watch_room(task, s->node, slot, &room_bytes, err))
         return err->code;
-    uint64_t restart_us = hlc_micros(kv_journal_position_ts(&slot->progress.restart));
     system_row_int(rows, "catalog_xmin",
-                   slot->flags & SLOT_FORMAT_2 ? (uint32_t)session_txid_at(s->node, restart_us)
-                                               : slot_xid(&slot->progress.restart));
+                   slot->flags & SLOT_FORMAT_2 ? TXID_AGELESS : slot_xid(&slot->progress.restart));
     add_unless_zero(rows, "restart_lsn", slot_lsn(&slot->progress.restart) - RESTART_DISTANCE);
     system_row_int(rows, "safe_wal_size", room_bytes);
     return 0;

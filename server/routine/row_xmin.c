@@ -56,11 +56,11 @@ int row_xmin_test_rows(struct func_call *call, struct err *err)
 
 /* ---- triggers ---- */
 
-static int get_own_id(struct session *s, struct datum *xmin, struct err *err)
+static int get_own_id(struct frame *f, struct datum *xmin, struct err *err)
 {
-    if (session_require_origin(s, err))
+    if (session_require_origin(f->s, err) || session_txid_assign(f->task, f->s, err))
         return err->code;
-    *xmin = datum_i64(session_txid(s) & UINT32_MAX);
+    *xmin = datum_i64((uint32_t)f->s->txn.txid);
     return 0;
 }
 
@@ -77,7 +77,7 @@ static int get_old_xmin(struct frame *f, const struct cat_object *table,
     if (kv_own_rows_find(f->task, f->s->txn.kv, &read, schema, &call->old_key, 1, &is_own, err))
         return err->code;
     if (is_own)
-        return get_own_id(f->s, xmin, err);
+        return get_own_id(f, xmin, err);
 
     const struct shape *shape = f->slots[f->routine->pl.first_trigger_var + PL_TG_OLD].shape;
     struct datum record;
@@ -100,7 +100,11 @@ int row_xmin_set_fields(struct frame *f, const struct cat_object *table, uint32_
     old_xmin->datum.null = !call->old;
 
     bool is_written = call->new_row && !(type & (TRIGGER_BEFORE | TRIGGER_INSTEAD));
-    if (is_written && get_own_id(f->s, &new_xmin->datum, err))
+    if (is_written && get_own_id(f, &new_xmin->datum, err))
         return err->code;
+    if (call->old_writer) {
+        old_xmin->datum = datum_i64(call->old_writer);
+        return 0;
+    }
     return call->old_key.len ? get_old_xmin(f, table, call, &old_xmin->datum, err) : 0;
 }

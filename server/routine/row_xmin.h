@@ -8,8 +8,8 @@
 /* The kernel of FN_IS_OWN_ROW. It asks storage once for each run of rows of one table. */
 int row_xmin_test_rows(struct func_call *call, struct err *err) MUST_CHECK;
 /* Sets NEW.xmin and OLD.xmin for a trigger of the given type, after NEW and OLD have been set. The
- * value is the transaction's ID for its own row, the digest for a committed row, and 0 for a row
- * that is not stored. */
+ * value is 0 for a row that is not stored. In a table without stamps, it is the transaction's ID
+ * for its own row, and the digest for a committed row. */
 int row_xmin_set_fields(struct frame *f, const struct cat_object *table, uint32_t type,
                         const struct trigger_call *call, struct err *err) MUST_CHECK;
 

@@ -165,17 +165,17 @@ void activity_describe(const struct session *s, struct session_info *out)
     }
 }
 
-/* A transaction that has written gets its ID only now, which keeps that work from every write. */
+/* Only stamps give a transaction its ID, and no snapshot keeps an ID from being reused. */
 static void describe_session(struct session *s, struct arena *arena, struct session_info *out)
 {
     activity_describe(s, out);
+    uint32_t xid = s->txn.txid ? (uint32_t)s->txn.txid : TXID_AGELESS;
     if (session_has_txid(s) && !session_is_proxy(s))
-        out->xid = (uint32_t)session_txid(s);
-    if (s->txn.kv && s->txn.ran_statement && s->txn.isolation != KV_READ_COMMITTED &&
-        s->transaction_us)
-        out->xmin = (uint32_t)session_txid_at(s->node, s->transaction_us);
-    else if (activity_is_running(s))
-        out->xmin = (uint32_t)session_txid_at(s->node, s->statement_us);
+        out->xid = xid;
+    bool keeps_snapshot =
+        s->txn.kv && s->txn.ran_statement && s->txn.isolation != KV_READ_COMMITTED;
+    if (keeps_snapshot || activity_is_running(s))
+        out->xmin = xid;
     list_locks(s, arena, out);
     if (s->login && s->login->has_tls)
         describe_tls(&s->login->tls, &out->tls);

@@ -16,6 +16,8 @@ struct sql_node;
 struct utility_run;
 struct view;
 
+struct kv_counter_range;
+
 struct session_above {
     /* Handles a foreign key action or a deferred foreign key check, which run statements of their
      * own. This is the exec_env.foreign callback. */
@@ -42,6 +44,10 @@ struct session_above {
     /* Asks the index advisor about a statement of any database (statement/internal_session.c). */
     int (*advise_index)(struct task *task, struct sql_node *node, struct index_question *question,
                         struct err *err);
+    /* The counter of transaction IDs (see sequence/txid_counter.h). */
+    int (*draw_txids)(struct task *task, struct session *s, uint64_t wanted,
+                      struct kv_counter_range *range, struct err *err);
+    int (*read_txids)(struct task *task, struct session *s, uint64_t *next, struct err *err);
     /* The callbacks for large objects (see large_object/large_object.h). */
     int (*large_call)(struct task *task, struct session *s, const struct kv_read *caller,
                       enum host_func func, const struct datum *args, struct arena *arena,

@@ -1,14 +1,16 @@
-/* session_txid.h: the transaction IDs that txid_current() and txid_status() report.
+/* session_txid.h: transaction IDs, which txid_current() and xmin show.
+ *
+ * A transaction gets its ID when it first stamps a row, or when a client asks. IDs come from one
+ * counter (sequence/txid_counter.h), in blocks (txid_block.h). A transaction's outcome is known to
+ * the node that assigned its ID, which remembers the recent ones (txid_status.h).
+ *
+ * Below ROW_STAMP_LEVEL, IDs follow the clock instead:
  *
  *     txid = tick * 64 + node - 1        tick: hybrid clock since 2020, in units of 32 us
  *
- * Once a cluster has had a node number above 64, IDs have the wide form tick / 2 * 320 + node - 1
- * with an even tick. These are larger than all earlier IDs, and stay below 2^53 until 2077.
- *
- * A node never uses a tick twice, so IDs are unique in the cluster. They increase with the time at
- * which they are requested, as far as the nodes' clocks agree. For a hundred years they stay below
- * 2^53, so JSON parsers represent them exactly. Nothing is stored. A transaction's outcome is
- * requested from the node that assigned its ID, which remembers recent outcomes (txid_status.h).
+ * Once a cluster has had a node number above 64, they have the wide form tick / 2 * 320 + node - 1
+ * with an even tick. A node never uses a tick twice. All IDs stay below 2^53, so JSON parsers
+ * represent them exactly.
  */
 #ifndef CAIRN_SERVER_SESSION_SESSION_TXID_H
 #define CAIRN_SERVER_SESSION_SESSION_TXID_H
@@ -23,11 +25,20 @@ struct txid_snapshot {
     uint8_t value[];
 };
 
-/* Returns the transaction's ID, which is assigned on the first call. */
-int64_t session_txid(struct session *s);
-/* Returns the lowest ID that any node assigns at a time of the wall clock. */
-uint64_t session_txid_at(const struct sql_node *node, uint64_t wall_us);
-/* Returns the lowest ID that any node assigns once its hybrid clock has reached `time`. */
+/* Returns whether IDs come from the counter. */
+bool session_txids_are_counted(const struct sql_node *node);
+/* Sets s->txn.txid unless the transaction has an ID. */
+int session_txid_assign(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* The same for a client that asks for the ID. For the next minute, the node draws each ID singly,
+ * so that such clients find them in the order of their transactions on all nodes. */
+int session_txid_request(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Sets *next to a value above the IDs of all transactions that had ended at `time`. */
+int session_txid_next(struct task *task, struct session *s, hlc_time time, uint64_t *next,
+                      struct err *err) MUST_CHECK;
+/* Implements age(xid). */
+int session_txid_age(struct task *task, struct session *s, uint32_t xid, int32_t *age,
+                     struct err *err) MUST_CHECK;
+/* Returns the lowest ID that any node takes from its hybrid clock once that has reached `time`. */
 uint64_t session_txid_after(const struct sql_node *node, hlc_time time);
 /* Returns true if the transaction has been assigned an ID or has written data. */
 bool session_has_txid(const struct session *s);
@@ -52,6 +63,8 @@ void session_txids_open(struct sql_node *node);
 uint64_t session_txid_make(uint64_t tick, uint32_t node, bool is_wide);
 /* Call it when the node starts to serve. The outcomes of all earlier IDs are unknown. */
 void session_txids_start(struct sql_node *node);
+/* Gives up the IDs that the node has drawn, when the counter is replaced by another cluster's. */
+void session_txids_discard(struct sql_node *node);
 void session_txids_close(struct sql_node *node);
 
 #endif

@@ -48,12 +48,14 @@ struct session_txn {
     struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */
     struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
-    uint64_t txid;                              /* session_txid.h; 0 until it is asked for */
-    uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
+    uint64_t txid;                              /* session_txid.h; 0 until it is assigned */
+    uint64_t next_txid;                         /* What age() counts from without an ID, or 0. */
+    uint64_t txid_since_us;                     /* The store's clock before it was drawn. */
     struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */
     struct portal *bound_portal; /* The last Bind's query, until it has a snapshot, or NULL. */
+    bool is_txid_requested;      /* A client has asked for the ID. */
     bool reads_latest;           /* statements see all that is committed, under any isolation */
-    bool has_missed_setting;     /* current_setting has returned NULL. */
+    bool has_missed_setting;     /* current_setting has not found one. */
     bool tables_only;            /* an index is younger than its snapshot: plans do without */
     /* One more than the routine_depth of the statement that validates rows, or 0. The routines that
      * it calls do not get planner_options.validates_rows. */

@@ -55,6 +55,8 @@ struct sql_node {
     _Atomic uint64_t next_row_id;   /* hidden row ids, see session_row_id */
     struct row_id_buckets *row_ids; /* the same for co-located tables (row_id.h) */
     struct txid_table *txids;
+    struct txid_block *txid_block;
+    _Atomic int64_t next_birth; /* See row_stamp.h. */
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */

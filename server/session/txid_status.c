@@ -9,19 +9,17 @@
 #include "server/session/txid_log.h"
 
 enum { ENDED_BYTES_MAX = 8 << 20, REQUESTED_BYTES_MAX = 4 << 20 };
-/* Replication streams have the low 32 bits of an ID, and lower values have special meanings. */
-enum { FIRST_NORMAL_XID = 3 };
 
 struct open_txn {
     int session_count;
-    bool is_implicit;
+    bool is_requested;
 };
 
 struct txid_table {
     struct lock lock;
     struct intmap open; /* Maps an ID to its struct open_txn. */
     struct txid_log ended;
-    struct txid_log requested; /* The IDs that are not implicit, without their times. */
+    struct txid_log requested; /* The IDs that clients asked for, without their times. */
     uint64_t known_from, assignable_from;
     hlc_time forgotten_until;
 };
@@ -83,7 +81,7 @@ uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t ste
     lock_take(&book->lock);
     if (txid < book->assignable_from)
         txid += (book->assignable_from - txid + step - 1) / step * step;
-    if (txid > UINT32_MAX && (uint32_t)txid < FIRST_NORMAL_XID)
+    if (txid > UINT32_MAX && (uint32_t)txid <= TXID_AGELESS)
         txid += step;
     book->assignable_from = txid + 1;
     count_open(book, txid, 1);
@@ -91,11 +89,22 @@ uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t ste
     return txid;
 }
 
-void txid_table_mark_implicit(struct txid_table *book, uint64_t txid)
+bool txid_table_open(struct txid_table *book, uint64_t txid, uint64_t *floor)
+{
+    lock_take(&book->lock);
+    *floor = book->assignable_from;
+    bool is_usable = txid >= *floor && (uint32_t)txid > TXID_AGELESS;
+    if (is_usable)
+        count_open(book, txid, 1);
+    lock_give(&book->lock);
+    return is_usable;
+}
+
+void txid_table_mark_requested(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
     struct open_txn *txn = intmap_get(&book->open, txid);
-    txn->is_implicit = true;
+    txn->is_requested = true;
     lock_give(&book->lock);
 }
 
@@ -103,6 +112,7 @@ void txid_table_resume(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
     count_open(book, txid, 1);
+    ((struct open_txn *)intmap_get(&book->open, txid))->is_requested = true;
     lock_give(&book->lock);
 }
 
@@ -111,7 +121,7 @@ void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fa
 {
     lock_take(&book->lock);
     const struct open_txn *txn = intmap_get(&book->open, txid);
-    if (!txn || !txn->is_implicit)
+    if (!txn || txn->is_requested)
         txid_log_add(&book->requested, (struct txid_entry){txid, 0, fate});
     count_open(book, txid, -1);
 

@@ -1,7 +1,7 @@
 /* txid_status.h: the outcomes of the transactions whose IDs this node has assigned.
  *
  * The table exists only in memory. It holds the open transactions and about the last million
- * that have ended. It also keeps that many outcomes of IDs that are not implicit. Nothing is known
+ * that have ended. It also keeps that many outcomes of IDs that clients asked for. Nothing is known
  * about older transactions, or about those from before the node started. The module does no I/O,
  * and a short lock lets any core call it.
  */
@@ -13,6 +13,9 @@
 
 /* The state of a transaction. These values are sent between nodes. */
 enum txid_outcome { TXID_UNKNOWN, TXID_OPEN, TXID_COMMITTED, TXID_ABORTED, TXID_NOT_ASSIGNED };
+
+/* The low 32 bits of an ID are above this value, which relfrozenxid and the like show. */
+enum { TXID_AGELESS = 3 };
 
 struct txid_table;
 
@@ -26,8 +29,11 @@ void txid_table_forget(struct txid_table *book, uint64_t known_from, hlc_time en
 /* Opens and returns the first of the IDs `first`, `first + step` and so on that is above all
  * earlier IDs of the table, and at or above the `xmax` of every report. */
 uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t step);
-/* Marks an open ID as implicit, which means that only the change stream has asked for it. */
-void txid_table_mark_implicit(struct txid_table *book, uint64_t txid);
+/* Opens an ID from the counter. Returns false if it is below *floor, which it sets to the highest
+ * `xmax` of all reports, or if its low 32 bits have a special meaning. */
+bool txid_table_open(struct txid_table *book, uint64_t txid, uint64_t *floor);
+/* Notes that a client has asked for an open ID, and may later ask for its outcome. */
+void txid_table_mark_requested(struct txid_table *book, uint64_t txid);
 /* Opens the ID of a prepared transaction. Several sessions can do so at the same time. */
 void txid_table_resume(struct txid_table *book, uint64_t txid);
 /* Records that a transaction has ended for the snapshots at or above `ended_at`. `fate` is

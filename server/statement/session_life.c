@@ -24,6 +24,7 @@
 #include "server/query/portal/portal_key.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
+#include "server/sequence/txid_counter.h"
 #include "server/session/activity.h"
 #include "server/session/advisory.h"
 #include "server/session/advisory_lease.h"
@@ -214,6 +215,8 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .run_internal = internal_session_run_with_timeout,
                                            .advise_index = internal_session_advise,
                                            .query_call = query_function_call,
+                                           .draw_txids = txid_counter_draw,
+                                           .read_txids = txid_counter_read,
                                            .large_call = large_object_call,
                                            .large_set_owner = large_object_set_owner,
                                            .large_owned = large_store_owned,

@@ -3,6 +3,8 @@
  * Each step finds its work in the objects themselves, and commits it in ordinary transactions. A
  * step can therefore be interrupted or repeated on any node, and it covers what a restore adds.
  */
+#include <inttypes.h>
+
 #include "base/hashmap.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_trait.h"
@@ -11,7 +13,9 @@
 #include "planner/catalog/older_results.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance_ddl.h"
+#include "server/schema/common/ddl_int.h"
 #include "server/schema/privilege/role_upgrade.h"
+#include "server/schema/table/reshard_job.h"
 #include "server/session/session_standby.h"
 #include "server/statement/statement.h"
 #include "server/upgrade/repair/login_syntax.h"
@@ -34,6 +38,7 @@ struct pass {
     struct sql_node *node;
     struct catalog *catalog;
     struct intmap *compared; /* The storage IDs of the indexes whose comparison still holds. */
+    struct intmap *busy;     /* The OIDs of the tables that could not be given stamps. */
     bool is_retry;           /* The pause after unfinished work has ended. */
     bool has_failed;         /* Some work is left. */
 };
@@ -219,6 +224,41 @@ static void verify_rows(struct pass *pass)
     }
 }
 
+/* Only the schema changes, as for ADD COLUMN. A job may be copying rows without stamps. */
+static int store_stamps(struct ddl *d, uint32_t oid, struct err *err)
+{
+    uint64_t job_id = 0;
+    if (ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err))
+        return err->code;
+    const struct cat_object *table = catalog_view_object(d->view, oid);
+    if (!table || table->relation->has_stamps)
+        return 0;
+
+    if (reshard_job_find_any(d, table, &job_id, err))
+        return err->code;
+    if (job_id)
+        return err_set(err, ERR_OBJECT_IN_USE, "job %" PRIu64 " is changing the table", job_id);
+
+    struct cat_object *copy = cat_object_copy(table);
+    copy->relation->has_stamps = true;
+    return ddl_put_unless(ddl_alter_storage(d, table, copy, err), d, table, copy, err);
+}
+
+static void stamp_tables(struct pass *pass)
+{
+    const struct cat_object *table = NULL;
+    for (uint64_t at = 0; (table = catalog_next_by_trait(pass->catalog, TRAIT_NO_STAMPS, &at));) {
+        if (!store_leads_roster(pass->node->store) || task_is_cancelled(pass->task))
+            break;
+
+        /* The changes of this step would otherwise repeat it at once for a table that is busy. */
+        if (!pass->is_retry && intmap_get(pass->busy, table->oid))
+            pass->has_failed = true;
+        else if (!change(pass, "stamps", table, store_stamps))
+            intmap_put(pass->busy, table->oid, pass->busy);
+    }
+}
+
 static const struct step {
     void (*take)(struct pass *pass);
     uint32_t version;       /* The cluster version that it needs. */
@@ -229,6 +269,7 @@ static const struct step {
     {compare_constraints, CLUSTER_VERSION_OLDEST, true},
     {drop_temporary_schemas, CLUSTER_VERSION_OLDEST},
     {confine_roles, ROLE_ADMIN_LEVEL},
+    {stamp_tables, ROW_STAMP_LEVEL},
     {verify_rows, RESULTS_LEVEL},
 };
 
@@ -236,7 +277,7 @@ static const struct step {
 
 /* Returns whether work is left. */
 static bool take_steps(struct task *task, struct sql_node *node, struct intmap *compared,
-                       bool is_retry)
+                       struct intmap *busy, bool is_retry)
 {
     bool has_failed = false;
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
@@ -248,7 +289,8 @@ static bool take_steps(struct task *task, struct sql_node *node, struct intmap *
         if (!may_write || store_level(node->store) < steps[i].version)
             continue;
 
-        struct pass pass = {task, node, node_catalog_get(node->catalog, NULL), compared, is_retry};
+        struct pass pass = {task,     node, node_catalog_get(node->catalog, NULL),
+                            compared, busy, is_retry};
         steps[i].take(&pass);
         catalog_unref(pass.catalog);
         has_failed |= pass.has_failed;
@@ -283,7 +325,9 @@ static void watch(struct task *task, void *arg)
     mono_ns compare_at = 0;
     uint32_t doublings = 0;
     struct intmap compared;
+    struct intmap busy;
     intmap_init(&compared);
+    intmap_init(&busy);
     do {
         struct inputs before = known;
         mono_ns began = env_mono_ns(task->env);
@@ -298,7 +342,7 @@ static void watch(struct task *task, void *arg)
         if (!has_changed && !is_retry && !compares_again)
             continue;
 
-        bool has_failed = take_steps(task, node, &compared, is_retry);
+        bool has_failed = take_steps(task, node, &compared, &busy, is_retry);
         mono_ns ended = env_mono_ns(task->env);
         if (compares_again)
             compare_at =
@@ -312,6 +356,7 @@ static void watch(struct task *task, void *arg)
             doublings += doublings < PAUSE_DOUBLINGS_MAX;
         }
     } while (task_park(task, env_mono_ns(task->env) + SECOND) != PARK_CANCELED);
+    intmap_done(&busy);
     intmap_done(&compared);
 }
 

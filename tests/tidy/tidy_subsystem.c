@@ -20,7 +20,7 @@ static const struct subsystem subsystems[] = {
     {"server/foreign/", {NULL}},
     {"server/lock/", {NULL}},
     {"server/notify/", {"notify.h"}},
-    {"server/sequence/", {"sequence.h", "sequence_sweep.h"}},
+    {"server/sequence/", {"sequence.h", "sequence_sweep.h", "txid_counter.h"}},
     {"server/security/", {"login.h", "console_login.h", "auth/"}},
     {"server/monitor/", {NULL}},
     {"server/job/", {"job.h", "job_store.h", "job_archive.h"}},

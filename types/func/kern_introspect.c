@@ -41,13 +41,7 @@ ROW_KERNEL(cairn_row_version)
     return rc ? rc : give_i64(r, digest);
 }
 
-/* Visibility is decided by timestamps, so no transaction ID ever approaches a wraparound. The
- * reserved IDs are infinitely old, as in PostgreSQL. */
-ROW_KERNEL(xid_age)
-{
-    return give_i32(r, r->arg[0].u.i64 < XID_FIRST_NORMAL ? INT32_MAX : 0);
-}
-
+/* No row has a multixact, so none nears a wraparound. 0 is infinitely old, as in PostgreSQL. */
 ROW_KERNEL(mxid_age)
 {
     return give_i32(r, r->arg[0].u.i64 ? 0 : INT32_MAX);

@@ -475,6 +475,8 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
         int rc = kv_schema_decode(r->schema.data, r->schema.len, arena, &rel->schema, err);
         if (rc)
             return rc;
+        for (uint32_t c = 0; c < rel->schema->n_columns; c++)
+            rel->has_stamps |= rel->schema->columns[c].id == CATALOG_WRITER;
     }
     for (uint32_t i = 0; i < rel->n_indexes; i++) {
         if (rel->indexes[i].schema || !rel->schema || !r->indexes[i]->schema.len)

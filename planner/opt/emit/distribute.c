@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/opt/emit/birth_order.h"
 #include "planner/opt/emit/portable.h"
 #include "types/func/func_oid.h"
 
@@ -40,7 +41,7 @@ static const struct pnode *find_chain_scan(const struct planner *p, const struct
     const struct pnode *scan = top;
     while (scan->kind == PLAN_OP_FILTER || scan->kind == PLAN_OP_PROJECT)
         scan = scan->child[0];
-    if (scan->kind != PLAN_OP_SCAN || scan->reads_all_shards)
+    if (scan->kind != PLAN_OP_SCAN || scan->reads_all_shards || birth_order_is_chosen(p, scan))
         return NULL;
 
     /* Expensive expressions gain from the processors of other nodes even for a short range. */

@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
+#include "planner/opt/emit/birth_order.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/emit_index.h"
@@ -46,6 +47,33 @@ static plan_off emit_cols(struct planner *p, struct expr *const *outs, uint32_t 
     return plan_put(&p->pb, cols, n * (uint32_t)sizeof *cols);
 }
 
+static void emit_birth_order(struct planner *p, const struct pnode *n, struct plan_op *op)
+{
+    const struct pbirth_order *order = n->by_birth;
+    op->by_birth = (struct plan_birth_order){
+        .rows_max = (uint16_t)order->rows_max,
+        .column = (uint16_t)(order->column < 0 ? n->n_outs : (uint32_t)order->column),
+        .ties = plan_put_list(&p->pb, order->ties, order->tie_count)};
+
+    struct expr **outs = arena_array(p->arena, struct expr *, n->n_outs + 1);
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        outs[i] = n->outs[i];
+    outs[n->n_outs] = rel_attnum_expr(p->b, n->rel, order->attnum);
+    op->cols = emit_cols(p, outs, n->n_outs + plan_op_reads_birth(op));
+}
+
+struct plan_list emit_column_ids(struct planner *p, const struct pnode *n, const struct plan_op *op)
+{
+    if (!plan_op_reads_birth(op))
+        return plan_put_list(&p->pb, n->ids, n->n_ids);
+
+    uint32_t *ids = arena_array(p->arena, uint32_t, n->n_ids + 1);
+    for (uint32_t i = 0; i < n->n_ids; i++)
+        ids[i] = n->ids[i];
+    ids[n->n_ids] = (uint32_t)n->by_birth->attnum;
+    return plan_put_list(&p->pb, ids, n->n_ids + 1);
+}
+
 void emit_base(struct planner *p, const struct pnode *n, const plan_off *children,
                struct plan_op *op)
 {
@@ -63,7 +91,10 @@ void emit_base(struct planner *p, const struct pnode *n, const plan_off *childre
             op->n_children = (uint16_t)(i + 1);
         }
     }
-    op->cols = emit_cols(p, n->outs, n->n_outs);
+    if (birth_order_is_chosen(p, n))
+        emit_birth_order(p, n, op);
+    else
+        op->cols = emit_cols(p, n->outs, n->n_outs);
     learned_note_operator(p, n, op->id);
     if (p->opt->explain) {
         struct buf title, details;
@@ -169,9 +200,8 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
     for (uint32_t i = 0; i < n; i++) {
         uint32_t size_bytes;
         struct plan_key_part *k = phys_describe_part(p->b->view, &parts[i], p->arena, &size_bytes);
-        int32_t at = parts[i].attnum == CATALOG_ROWID ? (int32_t)row_width(r)
-                     : parts[i].attnum                ? row_position(r, parts[i].attnum)
-                                                      : (int32_t)(PLAN_EXPR_PART + parts[i].expr);
+        int32_t at = parts[i].attnum ? row_position(r, parts[i].attnum)
+                                     : (int32_t)(PLAN_EXPR_PART + parts[i].expr);
         k->column = (uint16_t)at;
         items[i] = plan_put(&p->pb, k, size_bytes);
     }
@@ -255,7 +285,7 @@ static int emit_scan(struct planner *p, struct pnode *n, plan_off *out, struct e
                           .locks = n->lock != 0};
     emit_base(p, n, NULL, &s.op);
     s.schema = (uint16_t)emit_schema(p, n->schema);
-    s.columns = plan_put_list(&p->pb, n->ids, n->n_ids);
+    s.columns = emit_column_ids(p, n, &s.op);
     s.key = emit_key_parts(p, n->rel->object->relation,
                            n->index && !n->index->primary ? n->index : NULL);
     s.table_oid = n->rel->object->oid;
@@ -645,7 +675,7 @@ static int emit_lookup_join(struct planner *p, struct pnode *n, const plan_off *
     uint32_t *keys = arena_array(p->arena, uint32_t, n->n_keys + 1);
     emit_base(p, n, kids, &j.op);
     j.schema = (uint16_t)emit_schema(p, n->schema);
-    j.columns = plan_put_list(&p->pb, n->ids, n->n_ids);
+    j.columns = emit_column_ids(p, n, &j.op);
     j.key = emit_key_parts(p, n->rel->object->relation,
                            n->index && !n->index->primary ? n->index : NULL);
     j.table_oid = n->rel->object->oid;
@@ -951,7 +981,9 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     p->fragments = bind_grow(p->b, p->fragments, 0, &p->cap_fragments, sizeof *p->fragments);
     p->n_fragments = 1;
     struct plan_fragment f = {.place = -1};
-    int rc = emit_node(p, distribute_plan(p, root, true), &f.root, err);
+    root = distribute_plan(p, root, true);
+    birth_order_choose(p, root, INTEREST_ORDER);
+    int rc = emit_node(p, root, &f.root, err);
     if (rc)
         return rc;
     if (p->n_ops > UINT16_MAX || p->n_pipelines > UINT16_MAX || p->n_schemas > UINT16_MAX ||

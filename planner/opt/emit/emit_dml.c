@@ -599,8 +599,12 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
 {
     const struct cat_object *obj = rel->object;
     const struct cat_relation *r = obj->relation;
-    uint32_t width = row_width(r), total = width + (r->hidden_rowid ? 1 : 0), n_not_null = 0;
-    struct plan_target t = {.table_oid = obj->oid, .n_row = total, .hidden_rowid = r->hidden_rowid};
+    uint32_t width = row_width(r), total = width + cat_hidden_column_count(r), n_not_null = 0;
+    struct plan_target t = {.table_oid = obj->oid,
+                            .n_row = total,
+                            .width = width,
+                            .hidden_rowid = r->hidden_rowid,
+                            .has_stamps = r->has_stamps};
     bind_use(p->b, obj->oid, KV_ROW_EXCLUSIVE);
     const char *schema = catalog_view_namespace_name(p->opt->view, obj->namespace_oid);
     t.schema_name = plan_put_str(&p->pb, schema ? schema : "");

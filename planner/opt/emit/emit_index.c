@@ -24,9 +24,7 @@ static struct plan_list emit_values_of(struct planner *p, const struct cat_relat
             key |= s->key[k].column == c;
         if (key)
             continue;
-        items[n++] = s->columns[c].id == CATALOG_ROWID
-                         ? row_width(r)
-                         : (uint32_t)row_position(r, (int32_t)s->columns[c].id);
+        items[n++] = (uint32_t)row_position(r, (int32_t)s->columns[c].id);
     }
     return plan_put_list(&p->pb, items, n);
 }
@@ -46,7 +44,7 @@ static struct plan_list emit_inputs(struct planner *p, const struct cat_relation
         at++;
     }
     if (r->hidden_rowid)
-        items[n++] = at;
+        items[n++] = (uint32_t)row_position(r, CATALOG_ROWID);
     return plan_put_list(&p->pb, items, n);
 }
 
@@ -263,7 +261,7 @@ int emit_key_scan(struct planner *p, struct pnode *n, const plan_off *kids, plan
                               .intersects = n->search && n->search->narrows_child};
     emit_base(p, n, kids, &s.op);
     s.schema = (uint16_t)emit_schema(p, n->schema);
-    s.columns = plan_put_list(&p->pb, n->ids, n->n_ids);
+    s.columns = emit_column_ids(p, n, &s.op);
     s.key = emit_key_parts(p, n->rel->object->relation, NULL);
     int rc = n->search ? emit_search(p, n->search, &s.search, err) : 0;
     if (!rc && n->n_terms)

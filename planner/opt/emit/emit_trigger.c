@@ -57,7 +57,7 @@ static struct pnode *row_node(struct planner *p, const struct rel *rel)
 {
     const struct cat_relation *r = rel->object->relation;
     struct pnode *n = arena_new(p->arena, struct pnode);
-    n->n_outs = row_width(r) + r->hidden_rowid;
+    n->n_outs = row_width(r) + cat_hidden_column_count(r);
     n->outs = arena_array(p->arena, struct expr *, n->n_outs + 1);
     for (uint32_t i = 0; i < n->n_outs; i++)
         n->outs[i] =

@@ -9,6 +9,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "planner/bind/bind_current.h"
+#include "planner/opt/emit/birth_order.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/portable.h"
@@ -241,6 +242,7 @@ static int emit_asked(struct planner *p, const struct query *q, struct pnode *ro
         sub->kind == PLAN_SUB_SCALAR || sub->kind == PLAN_SUB_ARRAY || sub->kind == PLAN_SUB_IN;
     if (root->kind != PLAN_OP_EXCHANGE)
         root = distribute_plan(p, narrow_plan(p, root), is_drained);
+    birth_order_choose(p, root, sub->kind == PLAN_SUB_ARRAY ? INTEREST_ORDER : INTEREST_VALUES);
     int rc = emit_node(p, root, &sub->root, err);
     p->pipeline = pipeline;
     p->in_fragment = fragment;

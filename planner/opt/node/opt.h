@@ -73,6 +73,7 @@ struct pnode {
     uint8_t lock, wait;
     bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
+    const struct pbirth_order *by_birth; /* See emit/birth_order.h. It may be NULL. */
     const struct pnearest *nearest; /* VECTOR_SCAN */
     /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
     struct expr **catalog_keys;
@@ -394,6 +395,9 @@ uint32_t emit_schema(struct planner *p, const struct kv_schema *schema);
 uint32_t emit_checked_schema(struct planner *p, const struct kv_schema *schema);
 void emit_base(struct planner *p, const struct pnode *n, const plan_off *children,
                struct plan_op *op);
+/* Emits the IDs of the columns that `n` reads from its table. emit_base has filled `op`. */
+struct plan_list emit_column_ids(struct planner *p, const struct pnode *n,
+                                 const struct plan_op *op);
 struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                                 const struct cat_index *index);
 int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, struct err *err);

@@ -14,6 +14,7 @@
 #include "server/backup/restore/restore_table.h"
 #include "server/backup/restore/restore_tablespace.h"
 #include "server/backup/restore/restore_values.h"
+#include "server/catalog/catalog_store.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/ddl_restore_index.h"
 #include "server/schema/index/ddl_index.h"
@@ -22,6 +23,7 @@
 #include "server/schema/rows/likely_schemas.h"
 #include "server/sequence/sequence.h"
 #include "server/session/row_id.h"
+#include "server/session/session_txid.h"
 #include "server/status/encryption_rule.h"
 #include "storage/tablet/store.h"
 
@@ -267,6 +269,9 @@ static int clear_cluster(struct restore *r, struct err *err)
         rc = check_unused(r, d->txn, err);
     for (uint64_t at = 0; !rc && (obj = catalog_next(first, &at));)
         rc = obj->oid == OID_CLUSTER ? 0 : ddl_put(d, obj, NULL, err);
+    if (!rc)
+        rc = catalog_store_remove_txid_counter(d->task, d->txn, err);
+    session_txids_discard(d->s->node);
     if (!rc && r->plan.request->has_origins)
         rc = origin_rows_clear(&(struct job_txn){d->task, d->s->node, d->txn}, false, err);
     return rc;

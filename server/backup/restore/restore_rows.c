@@ -206,7 +206,8 @@ static void change_layout(const struct restore_target *t, struct restore_rows *r
     for (uint32_t k = 0; k < to->n_key; k++)
         columns[to->key[k].column] = rows->columns[from->key[k].column];
     for (uint32_t c = 0; c < to->n_columns; c++)
-        if (cat_column_at(t->table->relation, (int32_t)to->columns[c].id))
+        if (cat_column_at(t->table->relation, (int32_t)to->columns[c].id) ||
+            to->columns[c].id == CATALOG_BIRTH || to->columns[c].id == CATALOG_WRITER)
             columns[c] = rows->columns[kv_schema_column(from, to->columns[c].id)];
     rows->columns = columns;
     rows->has_new_sort_key = true; /* Such rows are written from their columns. */

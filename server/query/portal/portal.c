@@ -30,6 +30,7 @@
 #include "server/query/portal/row_current.h"
 #include "server/sequence/sequence.h"
 #include "server/session/row_id.h"
+#include "server/session/row_stamp.h"
 #include "server/session/session_admission.h"
 #include "storage/kv_bulk.h"
 
@@ -521,6 +522,8 @@ static int open_exec(struct task *task, struct session *s, struct portal *p, boo
                            .failed_row = p->failed_row,
                            .before = p->before,
                            .row_id_ctx = s->node,
+                           .draw_births = row_stamp_draw_births,
+                           .get_writer = row_stamp_get_writer,
                            .foreign = s->above->foreign_event,
                            .count_searches = counters_add_searches,
                            .open_foreign_scan = foreign_wrapper_open_scan,
@@ -612,7 +615,7 @@ static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, 
                         struct err *err)
 {
     /* A portal that a later statement resumes takes the settings and timeouts of that statement. */
-    bool is_resumed = p->is_cursor || p->position > 0;
+    bool is_resumed = p->is_cursor || p->is_opened_early || p->position > 0;
     if (is_resumed) {
         session_host_refresh(&p->host);
         exec_refresh_settings(p->exec);

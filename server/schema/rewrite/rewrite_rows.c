@@ -288,6 +288,7 @@ static int insert(void *arg, struct batch *take_rows, struct err *err)
 {
     struct converter *c = arg;
     uint32_t count = batch_count(take_rows);
+    row_converter_order(&c->rows, take_rows);
     if (!c->table->key_map || !count)
         return convert(c, take_rows, err);
     struct buf map_keys = {0};

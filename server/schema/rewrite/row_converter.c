@@ -1,6 +1,8 @@
 /* row_converter.c: runs the plan of a conversion in a session. See row_converter.h. */
 #include "server/schema/rewrite/row_converter.h"
 
+#include "base/config/optimization.h"
+#include "executor/birth_order.h"
 #include "server/monitor/progress.h"
 #include "server/session/row_id.h"
 #include "server/session/session_role.h"
@@ -28,6 +30,18 @@ struct kv_scan_spec row_converter_scan_spec(struct ddl *d, const struct cat_obje
     struct kv_scan_spec spec = {.schema = table->relation->schema, .with_key = true};
     spec.n_columns = (uint16_t)ddl_column_ids(d, table->relation, &spec.column_ids);
     return spec;
+}
+
+void row_converter_order(const struct row_converter *c, struct batch *rows)
+{
+    const struct cat_relation *r = c->conversion->source->relation;
+    uint64_t row_count = 0;
+    uint64_t size_bytes = 0;
+    kv_size_est(c->d->s->node->kv, r->schema, &row_count, &size_bytes);
+    bool is_small =
+        row_count <= (uint64_t)OPTIMIZATION(birth_order_rows) && batch_count(rows) < BATCH_ROWS;
+    if (r->has_stamps && is_small)
+        birth_order_sort(rows, rows->n_cols - 1 - cat_hidden_column_count(r), NULL, 0);
 }
 
 static void enter_indexes(void *arg)
@@ -110,6 +124,7 @@ static int copy_rows(struct row_converter *c, struct err *err)
         for (uint32_t i = 0; i < rows->n_cols; i++)
             vec_flatten(&rows->cols[i], rows->sel, rows->n_sel, rows->arena);
         d->s->monitor.progress.rows_done += batch_count(rows);
+        row_converter_order(c, rows);
         rc = row_converter_apply(c, CONVERT_INSERT, rows, NULL, err);
     }
     kv_scan_close(d->task, scan);

@@ -32,6 +32,8 @@ MUST_CHECK int row_converter_init(struct row_converter *c, struct ddl *d,
 void row_converter_done(struct row_converter *c);
 /* Describes a scan of the rows that a converter takes, which are full and end with their key. */
 struct kv_scan_spec row_converter_scan_spec(struct ddl *d, const struct cat_object *table);
+/* Puts the rows of a small table into the order of insertion, which a new serial column shows. */
+void row_converter_order(const struct row_converter *c, struct batch *rows);
 /* Performs `action` on a batch. `keys` is as in struct convert_request. */
 MUST_CHECK int row_converter_apply(struct row_converter *c, enum convert_action action,
                                    struct batch *take_rows, struct buf *keys, struct err *err);

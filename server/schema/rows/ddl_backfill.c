@@ -198,8 +198,8 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
 static bool is_needed(const struct fill_request *wish, uint32_t id)
 {
     const struct cat_index *primary = phys_primary(wish->table->relation);
-    return !wish->index || id == CATALOG_ROWID || index_uses(wish->index, (int32_t)id) ||
-           (primary && index_uses(primary, (int32_t)id));
+    return !wish->index || id == CATALOG_ROWID || id == CATALOG_BIRTH ||
+           index_uses(wish->index, (int32_t)id) || (primary && index_uses(primary, (int32_t)id));
 }
 
 static int scan_table(const struct cat_relation *from, struct fill_request *wish,

@@ -205,10 +205,14 @@ int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_obje
 /* Column ids of everything in a table's storage that a value can be read of. */
 uint32_t ddl_column_ids(struct ddl *d, const struct cat_relation *r, const uint32_t **out)
 {
-    uint32_t *ids = arena_array(d->arena, uint32_t, r->n_columns + 1), n = 0;
+    uint32_t *ids = arena_array(d->arena, uint32_t, r->n_columns + 3), n = 0;
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             ids[n++] = (uint32_t)r->columns[i].attnum;
+    if (r->has_stamps) {
+        ids[n++] = CATALOG_BIRTH;
+        ids[n++] = CATALOG_WRITER;
+    }
     if (r->hidden_rowid)
         ids[n++] = CATALOG_ROWID;
     *out = ids;

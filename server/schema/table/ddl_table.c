@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/catalog_type.h"
@@ -474,6 +475,8 @@ static int finish_table(struct ddl *d, struct cat_object *table, const struct as
 {
     table->relation->hidden_rowid =
         !(table->relation->n_indexes && table->relation->indexes[0].primary);
+    table->relation->has_stamps =
+        !table->relation->is_foreign && store_level(d->s->node->store) >= ROW_STAMP_LEVEL;
     int rc = ddl_distribution_set(d, table, options, false, err);
     if (!rc) {
         ddl_place_with_family(d, table);

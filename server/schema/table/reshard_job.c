@@ -83,16 +83,15 @@ static uint64_t estimate_work(struct ddl *d, const struct cat_object *table)
     return work;
 }
 
-/* Looks for an unfinished job on the table, on the root of its family or on an ancestor. */
-static int find_other_job(struct ddl *d, const struct cat_object *table, uint64_t *id,
-                          struct err *err)
+int reshard_job_find_any(struct ddl *d, const struct cat_object *table, uint64_t *id,
+                         struct err *err)
 {
     const struct cat_object *parent, *root = distribution_root(d->view, table);
     int rc = job_find_for_object(d->task, d->s, table->oid, id, err);
     if (!rc && !*id && root != table)
         rc = job_find_for_object(d->task, d->s, root->oid, id, err);
     for (uint32_t i = 0; !rc && !*id && (parent = inherit_parent(d->view, table, i)); i++)
-        rc = find_other_job(d, parent, id, err);
+        rc = reshard_job_find_any(d, parent, id, err);
     return rc;
 }
 
@@ -102,7 +101,7 @@ static int create_job(struct ddl *d, const struct cat_object *table,
 {
     uint64_t other = 0;
     if (session_forbid_block(d->s, "ALTER TABLE", err) ||
-        (d->s->is_background && find_other_job(d, table, &other, err)))
+        (d->s->is_background && reshard_job_find_any(d, table, &other, err)))
         return err->code;
     if (other)
         return err_set(err, ERR_OBJECT_IN_USE, "table \"%s\" is being changed by job %llu",

@@ -21,5 +21,8 @@ bool reshard_job_handles(const struct ddl *d, const struct cat_object *table,
 /* Executes such a statement. It creates a job if rows may have to move. */
 MUST_CHECK int reshard_job_submit(struct ddl *d, const struct cat_object *table,
                                   const struct ast_alter_table_stmt *stmt, struct err *err);
+/* Looks for an unfinished job on the table, on the root of its family or on an ancestor. */
+int reshard_job_find_any(struct ddl *d, const struct cat_object *table, uint64_t *id,
+                         struct err *err) MUST_CHECK;
 
 #endif

@@ -14,10 +14,8 @@ check 'the statements' '' "$(play "$(node_url 2)" | diff -U 3 "$DIR/expected" -)
 on 1 "SELECT FROM pg_create_logical_replication_slot('counted', 'test_decoding')"
 on 1 'CREATE TABLE counted (n int)'
 for n in 3 1 2; do on $n "INSERT INTO counted VALUES ($n)"; done
-on 1 'ALTER ROLE cairn SET decoding.sequential_xids = on'
-check 'sequential IDs' '0 1 2' "$(on 2 "SELECT xid::text::bigint - min(xid::text::bigint) OVER ()
+check 'the IDs of the stream are those of the rows' "$(on 1 'SELECT xmin FROM counted' | xargs)" "$(on 2 "SELECT xid
     FROM pg_logical_slot_get_changes('counted', NULL, NULL, 'include-xids', 'off') WHERE data = 'BEGIN'" | xargs)"
-on 1 'ALTER ROLE cairn RESET decoding.sequential_xids'
 on 1 "SELECT FROM pg_drop_replication_slot('counted')"
 
 is_brief() {

@@ -44,6 +44,13 @@ CREATE TABLE ham (length interval, a text GENERATED ALWAYS AS (salted('a')) STOR
     quarter int GENERATED ALWAYS AS (extract(quarter FROM length)) STORED);
 CREATE UNIQUE INDEX ham_cured ON ham (cured(length));
 INSERT INTO ham VALUES ('-1 month');
+CREATE FUNCTION sliced(field text, l interval) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN public.salted(date_part(field, l)::text); END$$;
+CREATE TABLE rind (length interval);
+CREATE UNIQUE INDEX rind_sliced ON rind (sliced('quarter', length));
+INSERT INTO rind VALUES ('-1 month');
+CREATE FUNCTION plain(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN public.salted(a); EXCEPTION WHEN undefined_object THEN RETURN a; END$$;
+CREATE TABLE crumb AS SELECT 'a' AS a;
+CREATE UNIQUE INDEX crumb_plain ON crumb (plain(a));
 CREATE TABLE twin AS SELECT unnest('{a,A}'::text[]) AS a;
 CREATE TABLE held (length interval);
 CREATE UNIQUE INDEX held_quarter ON held (extract(quarter FROM length));
@@ -102,6 +109,7 @@ check_mixed_keys() {
     eventually is_refused held
     check 'an index that cannot be evaluated takes rows' '' "$(q "SET app.salt = 's'; INSERT INTO token VALUES ('b')")"
     eventually is_refused ham
+    eventually is_refused rind
 
     # The lock keeps the comparison from finding the key first.
     conflict="INSERT INTO seat VALUES ('1 month') ON CONFLICT (extract(quarter FROM length))"
@@ -160,8 +168,23 @@ done
 for n in 3 1 2; do
     switch_to "$new" $n
 done
+if [ "$new_level" -gt "$old_level" ]; then
+    "$new/tests/sql/slt" --url "$(node_url 1)" "$(dirname "$0")/xmin_digest.slt" >"$DIR/digest" 2>&1
+    round_is "xmin without stamps: $(cat "$DIR/digest")" $?
+    q "CREATE TABLE memo (k text PRIMARY KEY, g int); CREATE INDEX ON memo (g); INSERT INTO memo VALUES ('y', 1), ('x', 1)"
+fi
+last_txid=$(q 'SELECT txid_current()')
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
+check 'IDs keep rising' t "$(q "SELECT txid_current() > $last_txid")"
+if [ "$new_level" -gt "$old_level" ]; then
+    has_stamps() { [ "$(q 'SELECT DISTINCT xmin::text FROM memo')" = 2 ]; }
+    eventually has_stamps
+    check 'the full ID finds own rows' 'b a' "$(q "INSERT INTO memo VALUES ('b', 1), ('a', 1);
+        SELECT k FROM memo WHERE xmin::text = txid_current()::text" | xargs)"
+    check 'older rows come first' 'x y b a' "$(q 'SELECT k FROM memo' | xargs)"
+    check 'libc names keep their order' _z "$(q "SELECT min(t COLLATE \"en_US\") FROM unnest('{a,_z}'::text[]) t")"
+fi
 has_verified_domains() { q "SELECT conname FROM pg_constraint WHERE NOT convalidated" | grep is_ahead && cat "$DIR"/nodes/*.log | grep -a 'upgrade_not_verified.*seasoned'; }
 eventually has_verified_domains
 check 'checks that cannot be evaluated stay valid' 2 \
@@ -169,8 +192,9 @@ check 'checks that cannot be evaluated stay valid' 2 \
 eventually grep -aq 'stale_index_failed.*token_spiced' "$DIR"/nodes/*.log
 check 'no rebuild stores keys that lack a setting' 1 "$(q "SET app.salt = 's'; BEGIN; DROP INDEX token_salted;
     INSERT INTO token VALUES ('a'); ROLLBACK" | grep -c 'violates unique constraint "token_spiced"')"
+eventually grep -aq 'stale_index_failed.*crumb_plain' "$DIR"/nodes/*.log
 is_reported() { q 'SELECT cairn_status()' | grep -o "table $1 of"; }
-q "SET app.salt = 's'; REINDEX TABLE token; REINDEX TABLE ham"
+q "SET app.salt = 's'; REINDEX TABLE token; REINDEX TABLE ham; REINDEX TABLE rind; REINDEX TABLE crumb"
 eventually is_reported ham
 check 'their table is not reported' 0 "$(q 'SELECT cairn_status()' | grep -c 'table token of')"
 eventually sql "$(node_url 1)" -c "BEGIN; INSERT INTO seat VALUES ('1 month'); ROLLBACK"

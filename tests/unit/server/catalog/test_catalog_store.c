@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/cluster_version.h"
 #include "server/catalog/catalog_store.h"
 #include "tests/unit/storage/kv_cluster.h"
 
@@ -48,7 +49,7 @@ static void check_news(struct task *task, void *arg)
     static struct cluster c;
     start_cluster(task, &c, 1, 0);
     struct fixture f = {.task = task, .kv = c.nodes[0].kv, .known = catalog_create(0)};
-    rt_ok(catalog_store_bootstrap(task, f.kv, &err), &err);
+    rt_ok(catalog_store_bootstrap(task, f.kv, ROW_STAMP_LEVEL, &err), &err);
     rt_check(learn(&f) > 0);
     rt_check(learn(&f) == 0);
     for (uint32_t i = 0; i < OBJECTS; i++) {

@@ -23,8 +23,8 @@ static uint64_t end_many(struct txid_table *table, int count, enum txid_outcome 
     uint64_t txid = 0;
     for (int i = 0; i < count; i++) {
         txid = txid_table_assign(table, 100, STEP);
-        if (is_implicit)
-            txid_table_mark_implicit(table, txid);
+        if (!is_implicit)
+            txid_table_mark_requested(table, txid);
         txid_table_end(table, txid, outcome, end_of(txid));
     }
     return txid;
