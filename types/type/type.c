@@ -474,6 +474,13 @@ static void put_opaque(uint32_t oid, const struct datum *d, struct buf *out)
     case TYPE_BPCHAR:
         buf_put(out, view_data(&d->u.bytes), text_bpchar_len(&d->u.bytes));
         break;
+    case TYPE_XID: /* These types have an equality, but no order. */
+    case TYPE_CID:
+        buf_put_be64(out, (uint64_t)d->u.i64);
+        break;
+    case TYPE_ACLITEM:
+        buf_put(out, view_data(&d->u.bytes), d->u.bytes.len);
+        break;
     case TYPE_JSONB:
         jsonb_key_append(jsonb_of(&d->u.bytes), out);
         break;
