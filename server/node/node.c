@@ -43,6 +43,7 @@
 #include "server/query/plan/cost_models.h"
 #include "server/replication/replication.h"
 #include "server/schema/common/ddl.h"
+#include "server/sequence/txid_counter.h"
 #include "server/session/activity.h"
 #include "server/session/node_settings.h"
 #include "server/session/row_id.h"
@@ -758,6 +759,8 @@ static void cancel_background_work(struct node *node)
         leader_workers_cancel(node->workers);
     if (node->upgrade)
         task_cancel(node->upgrade, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    if (node->txid_renewer)
+        task_cancel(node->txid_renewer, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     stamp_watch_cancel(node->stamp_watch);
     vector_watch_cancel(node->vector_watch);
     slot_watch_cancel(&node->sql);
@@ -770,6 +773,7 @@ static void stop_watches(struct task *task, struct node *node)
     monitor_history_close(task, &node->sql);
     learning_close(task, &node->sql);
     task_shut_down(task, node->upgrade);
+    task_shut_down(task, node->txid_renewer);
     icu_watch_stop(task, node->icu_watch);
     notify_stop(task, &node->sql);
     encryption_close(task, node->encryption);
@@ -939,6 +943,8 @@ static int serve_clients(struct task *task, struct node *node, struct err *err)
     learning_open(task, &node->sql);
     backup_scheduler_start(task, node->backups);
     node->upgrade = upgrade_catalog_start(task, &node->sql);
+    node->txid_renewer = task_spawn_joinable(task_core(task), TASK_TXN, "txid_blocks",
+                                             txid_counter_renew_blocks, &node->sql);
     atomic_store(&node->sql.accepting, true);
     watch_stalls(node);
     notify_start(&node->sql);

@@ -99,6 +99,7 @@ struct node {
     struct icu_watch *icu_watch;
     struct stamp_watch *stamp_watch;
     struct task *upgrade;
+    struct task *txid_renewer;
     struct vector_watch *vector_watch;
     struct leader_workers *workers;
     struct task *prepared_watch, *encryption_watch;

@@ -15,5 +15,8 @@ int txid_counter_draw(struct task *task, struct session *s, uint64_t wanted,
 /* Sets *next to a value above all IDs that have been drawn. */
 int txid_counter_read(struct task *task, struct session *s, uint64_t *next,
                       struct err *err) MUST_CHECK;
+/* A fiber that keeps the node's block fresh while the cluster has distant nodes, so that no write
+ * waits for another region. Its argument is the struct sql_node. */
+void txid_counter_renew_blocks(struct task *task, void *sql_node);
 
 #endif

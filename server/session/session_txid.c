@@ -10,10 +10,8 @@
 #include "server/session/txid_block.h"
 #include "storage/kv_commit_lease.h"
 #include "storage/kv_counter.h"
-#include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_generation.h"
-#include "storage/tablet/store_link.h"
 
 #define EPOCH_US UINT64_C(1577836800000000)
 
@@ -80,16 +78,12 @@ static void assign_by_clock(struct session *s)
                           is_wide ? NODE_SET_MAX : NODE_MASK_MAX);
 }
 
-/* A block expires so that the IDs of different nodes stay roughly in order. A write must not wait
- * for another region because of that. */
+/* A block expires so that the IDs of different nodes stay roughly in order. */
 static uint64_t choose_lifetime_us(const struct sql_node *node)
 {
-    enum { LONG_LIFETIME_US = 30 * 60 * 1000 * 1000 };
-    struct store_route route;
-    bool is_distant = store_route(node->store, PLACE_SYSTEM_GROUP, &route) &&
-                      store_node_is_distant(node->store, route.leader_node);
     uint64_t lifetime_us = (uint64_t)OPTIMIZATION(txid_block_us);
-    return lifetime_us && (is_distant || is_alone(node)) ? LONG_LIFETIME_US : lifetime_us;
+    bool lasts = is_alone(node) || atomic_load(&node->renews_txids);
+    return lifetime_us && lasts ? TXID_LONG_LIFETIME_US : lifetime_us;
 }
 
 /* Takes an ID from the node's block, or draws it. A draw also passes `skipped_count` IDs. */
@@ -154,7 +148,7 @@ int session_txid_request(struct task *task, struct session *s, struct err *err)
     if (s->txn.is_txid_requested)
         return 0;
 
-    if (!is_alone(node))
+    if (!is_alone(node) && !atomic_load(&node->renews_txids))
         txid_block_discard(node->txid_block, store_clock_us(node->store) + ORDERED_US);
     if (session_txid_assign(task, s, err))
         return err->code;

@@ -18,6 +18,9 @@
 #include "server/session/session.h"
 #include "server/session/txid_status.h"
 
+/* How long a block lasts on a single node, and on one that renews it in the background. */
+enum { TXID_LONG_LIFETIME_US = 30 * 60 * 1000 * 1000 };
+
 /* A value of pg_current_snapshot() in the format of types/type/module/snapshot.h. */
 struct txid_snapshot {
     hlc_time read_ts;

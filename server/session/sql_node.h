@@ -56,6 +56,7 @@ struct sql_node {
     struct row_id_buckets *row_ids; /* the same for co-located tables (row_id.h) */
     struct txid_table *txids;
     struct txid_block *txid_block;
+    _Atomic bool renews_txids;  /* See txid_counter_renew_blocks. */
     _Atomic int64_t next_birth; /* See row_stamp.h. */
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;

@@ -14,6 +14,7 @@ struct txid_block {
     uint64_t drawn_us;
     uint64_t size;       /* How many IDs were asked for. */
     uint64_t used_count; /* How many of them have been assigned. */
+    uint64_t used_us;    /* When an ID was last asked for. */
     uint64_t single_until_us;
     bool is_drawing;
     bool is_draw_discarded;
@@ -49,6 +50,7 @@ struct txid_grant txid_block_take(struct txid_block *block, uint64_t now_us, uin
 {
     struct txid_grant grant = {.since_us = now_us, .wanted = 1};
     lock_take(&block->lock);
+    block->used_us = now_us;
 
     /* Another core may have read the clock later, and have drawn first. */
     uint64_t age_us = now_us > block->drawn_us ? now_us - block->drawn_us : 0;
@@ -65,16 +67,37 @@ struct txid_grant txid_block_take(struct txid_block *block, uint64_t now_us, uin
     return grant;
 }
 
+struct txid_grant txid_block_renew(struct txid_block *block, uint64_t now_us, uint64_t lifetime_us)
+{
+    enum { IN_USE_US = 60 * 1000 * 1000, RENEWED_IDS_MIN = 256, GROWTH = 4 };
+    struct txid_grant grant = {.since_us = now_us, .is_renewal = true};
+    lock_take(&block->lock);
+
+    bool is_in_use = block->used_us && now_us < block->used_us + IN_USE_US;
+    bool is_old = block->next == block->end || now_us > block->drawn_us + (lifetime_us / 2);
+    if (!block->is_drawing && (is_in_use || is_old)) {
+        uint64_t wanted = RENEWED_IDS_MIN + (GROWTH * block->used_count);
+        grant.wanted = wanted < IDS_MAX ? wanted : IDS_MAX;
+        grant.refills = block->is_drawing = true;
+        block->is_draw_discarded = false;
+    }
+
+    lock_give(&block->lock);
+    return grant;
+}
+
 void txid_block_refill(struct txid_block *block, const struct txid_grant *grant, uint64_t first,
                        uint64_t end)
 {
     lock_take(&block->lock);
     block->is_drawing = false;
-    block->next = block->is_draw_discarded ? end : first;
-    block->end = end;
-    block->drawn_us = grant->since_us;
-    block->used_count = 1;
-    block->size = end - first + 1;
+    if (first < end || !grant->is_renewal) { /* A renewal that has failed leaves the old IDs. */
+        block->next = block->is_draw_discarded ? end : first;
+        block->end = end;
+        block->drawn_us = grant->since_us;
+        block->used_count = !grant->is_renewal;
+        block->size = end - first + block->used_count;
+    }
     lock_give(&block->lock);
 }
 

@@ -77,10 +77,25 @@ static void test_discarding(void **state)
     txid_block_destroy(block);
 }
 
+static void test_renewal(void **state)
+{
+    struct txid_block *block = txid_block_create();
+    struct txid_grant first = txid_block_renew(block, 1, LIFETIME_US);
+    txid_block_refill(block, &first, FIRST_ID, FIRST_ID + first.wanted);
+    assert_false(txid_block_renew(block, 2, LIFETIME_US).refills);
+    assert_int_equal(txid_block_take(block, 3, LIFETIME_US).txid, FIRST_ID);
+
+    struct txid_grant failing = txid_block_renew(block, 4, LIFETIME_US);
+    assert_true(failing.refills);
+    txid_block_refill(block, &failing, 0, 0);
+    assert_int_equal(txid_block_take(block, 5, LIFETIME_US).txid, FIRST_ID + 1);
+    txid_block_destroy(block);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_blocks_follow_the_rate),
-                                       cmocka_unit_test(test_one_caller_refills),
-                                       cmocka_unit_test(test_discarding)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_blocks_follow_the_rate), cmocka_unit_test(test_one_caller_refills),
+        cmocka_unit_test(test_discarding), cmocka_unit_test(test_renewal)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
