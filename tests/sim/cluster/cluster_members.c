@@ -79,7 +79,8 @@ void members_operate(struct task *task, void *arg)
             node = 1 + (uint32_t)client_draw(&cl, w->n_nodes + w->result->wipes);
         if (client_change_node(&cl) &&
             sql_run(task, &cl.c, "SELECT cairn_node_%s(%u)", verb, node) == SQL_REFUSED &&
-            strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
+            strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0 &&
+            !strstr(cl.c.message, "could not fsync file \"store/IDENTITY")) /* An injected fault. */
             work_judge(w, &cl.c, verb);
         if (client_draw(&cl, 3) == 0)
             set_replication(&cl, client_draw(&cl, 2) ? PLACE_REPLICAS_MAX : PLACE_REPLICAS);
