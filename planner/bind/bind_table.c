@@ -62,7 +62,10 @@ void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_obje
     for (int32_t stamp = CATALOG_BIRTH;
          stamp <= CATALOG_WRITER && (r->has_stamps || rel->partitioned); stamp++)
         rel->columns[rel->n_columns++] =
-            (struct rel_column){.name = "", .type = TYPE_INT8, .typmod = -1, .attnum = stamp};
+            (struct rel_column){.name = stamp == CATALOG_WRITER ? "xmin" : "",
+                                .type = TYPE_INT8,
+                                .typmod = -1,
+                                .attnum = stamp};
     if (r->hidden_rowid || rel->partitioned)
         rel->columns[rel->n_columns++] = (struct rel_column){
             .name = "", .type = TYPE_INT8, .typmod = -1, .attnum = CATALOG_ROWID};

@@ -37,7 +37,7 @@ struct expr *bind_xmin_of_writer(struct binder *b, struct expr *writer)
 }
 
 /* No cast of SQL turns a bigint into an xid. */
-static bool is_stamp(const struct expr *e)
+bool bind_xmin_is_stamp(const struct expr *e)
 {
     return e->op == EXPR_RELABEL && e->type == TYPE_XID && e->args[0]->op == EXPR_FUNC &&
            e->args[0]->func == FN_INT8AND && e->args[0]->args[0]->op == EXPR_COLUMN;
@@ -46,7 +46,7 @@ static bool is_stamp(const struct expr *e)
 /* Returns whether `e` only converts its first argument, or takes the lowest 32 bits of it. */
 static bool is_cast(const struct expr *e)
 {
-    if (is_stamp(e))
+    if (bind_xmin_is_stamp(e))
         return false;
     bool is_modulo = e->op == EXPR_FUNC && e->func == FN_INT8MOD;
     if (is_modulo || (e->op == EXPR_FUNC && e->func == FN_INT8AND))
@@ -108,7 +108,7 @@ static struct source find_source(const struct binder *b, const struct expr *e)
     for (uint32_t step = 0; e && step < STEPS_MAX; step++) {
         if (e->op == EXPR_FUNC && e->func == FN_CAIRN_ROW_VERSION && e->extra)
             return (struct source){e, e->extra, is_indirect};
-        if (is_stamp(e))
+        if (bind_xmin_is_stamp(e))
             return (struct source){e, NULL, is_indirect, true};
         if (is_field(b, e)) /* The binder does not know the trigger's table. */
             return (struct source){

@@ -30,6 +30,7 @@ struct bind_xmin {
 
 /* Returns xmin for the column CATALOG_WRITER. */
 struct expr *bind_xmin_of_writer(struct binder *b, struct expr *writer);
+bool bind_xmin_is_stamp(const struct expr *e); /* Whether bind_xmin_of_writer has made it. */
 /* Rewrites *e, an expression that has just been bound, if it is one of the forms above. */
 void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e);
 /* Notes that the statement orders rows by `e`. */

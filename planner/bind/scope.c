@@ -173,7 +173,7 @@ static int report_system_column(struct binder *b, const char *name, const struct
                                 struct err *err)
 {
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "system column \"%s\" is not supported", name);
-    err_hint(err, "Cairn does not store this column. Use the primary key to identify a row.");
+    err_hint(err, "Use the primary key to identify a row.");
     return bind_error(b, at, err);
 }
 

@@ -36,13 +36,15 @@ static bool is_used(const uint64_t *used, uint32_t column)
 static bool find_oid(const struct expr *e, void *arg, bool *stop)
 {
     const struct rel **rel = arg;
-    *stop = e->op == EXPR_COLUMN && e->rel == (*rel)->number &&
-            (*rel)->columns[e->index].attnum == REL_TABLEOID;
+    bool is_own = e->op == EXPR_COLUMN && e->rel == (*rel)->number;
+    int32_t attnum = is_own ? (*rel)->columns[e->index].attnum : 0;
+    *stop = attnum == REL_TABLEOID || attnum == CATALOG_WRITER;
     if (*stop)
         *rel = NULL;
     return true;
 }
 
+/* Returns whether `e` reads the OID or the writer, which a foreign partition does not store. */
 static bool reads_oid(const struct rel *rel, const struct expr *e)
 {
     expr_walk(e, find_oid, &rel);

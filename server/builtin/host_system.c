@@ -337,7 +337,7 @@ static int add_parked(struct system_rows *rows, const struct session *s, struct 
         const struct cat_object *owner = catalog_view_object(&s->view, all[i].owner);
         const struct cat_object *database = catalog_view_object(&s->view, all[i].db_oid);
         system_row_begin(rows);
-        system_row_int(rows, "transaction", all[i].number);
+        system_row_int(rows, "transaction", all[i].txid ? (uint32_t)all[i].txid : all[i].number);
         system_row_text(rows, "gid", all[i].name);
         system_row_int(rows, "prepared", all[i].prepared_us);
         system_row_text(rows, "owner", owner ? owner->name : NULL);

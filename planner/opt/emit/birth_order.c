@@ -82,7 +82,7 @@ static bool has_no_ties(const struct pnode *n, const struct pnode *scan, uint64_
 }
 
 /* Returns whether the scan meets its rows in the order of a serial key. A whole table is sorted
- * nevertheless, because fixtures give such a key values of their own. */
+ * nevertheless, because fixtures and rewrites give such a key other values. */
 static bool follows_serial_key(const struct pnode *scan)
 {
     const struct cat_relation *r = scan->rel->object->relation;
@@ -91,7 +91,7 @@ static bool follows_serial_key(const struct pnode *scan)
     if (scan->kind != PLAN_OP_SCAN || !phys_serial_key(r) || !is_one_shard || scan->reverse)
         return false;
     if (!scan->index || scan->index->primary)
-        return scan->n_spans || r->hidden_rowid;
+        return scan->n_spans;
     return fixed_count >= scan->index->n_keys;
 }
 

@@ -240,7 +240,7 @@ static int print_here(void *arg)
 {
     struct print_args *a = arg;
     struct planner *p = a->p;
-    const struct expr *e = a->e;
+    const struct expr *e = bind_xmin_is_stamp(a->e) ? a->e->args[0]->args[0] : a->e;
     struct buf *out = a->out;
     switch ((enum expr_op)e->op) {
     case EXPR_CONST:

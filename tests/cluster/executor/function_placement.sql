@@ -77,6 +77,7 @@ SELECT format(CASE prokind WHEN 'w' THEN '%I(%s) OVER (PARTITION BY id)' ELSE '%
 FROM pg_proc WHERE provolatile <> 'v' AND prokind <> 'p'
     AND proname !~ '^(now|(statement|transaction)_timestamp|pg_backend_pid|inet_(client|server)_port|pg_.*_time)$'
     AND proname !~ '^(pg_stat_|txid_current|pg_current_|pg_show_all_settings)'
+    AND prosrc <> 'xid_age'
 UNION SELECT CASE oprleft WHEN 0 THEN '' ELSE '%s ' END || replace(oprname, '%', '%%') || ' %s',
              array_remove(ARRAY[oprleft, oprright], 0::oid) FROM pg_operator
 UNION SELECT '%s::' || casttarget::regtype, ARRAY[castsource] FROM pg_cast

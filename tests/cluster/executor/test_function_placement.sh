@@ -2,7 +2,7 @@
 # A built-in function, operator or cast has the same result in the session, in a parallel worker and
 # on another node. The calls come from the catalog, and every setting that affects values is changed.
 # Without distributed_operators, every select list that can run beside its scan does so.
-export OPTIMIZATIONS=parallel_scan=eager,merged_table_rows=eager,distributed_operators=off,distributed_plan_cost=0,read_leases=off,follower_reads=off
+export OPTIMIZATIONS=parallel_scan=eager,merged_table_rows=eager,birth_order_rows=0,distributed_operators=off,distributed_plan_cost=0,read_leases=off,follower_reads=off
 export SETTINGS='leader_follows_workload = off
 rebalance_delay = -1'
 # shellcheck source=tests/cluster/support/common.sh

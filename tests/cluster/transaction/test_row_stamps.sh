@@ -24,6 +24,19 @@ done
 on 1 'ALTER TABLE heap ADD PRIMARY KEY (place)'
 check 'the stamps after a new key' "$before" "$(stamps 2 heap)"
 
+on 1 "CREATE TABLE word (w text PRIMARY KEY); INSERT INTO word VALUES ('z'), ('b'), ('m')"
+on 1 'ALTER TABLE word DROP CONSTRAINT word_pkey'
+check 'the order without the key' 'z b m' "$(on 2 'TABLE word' | xargs)"
+check 'xmin in a plan' 1 "$(on 1 "EXPLAIN SELECT FROM word WHERE xmin = '5'" | grep -c "(xmin = '5'::xid)")"
+
+on 1 "CREATE EXTENSION postgres_fdw; CREATE SERVER nowhere FOREIGN DATA WRAPPER postgres_fdw;
+    CREATE USER MAPPING FOR PUBLIC SERVER nowhere; CREATE FOREIGN TABLE far_word () INHERITS (word) SERVER nowhere"
+check 'xmin beside a foreign table' 1 "$(on 1 "EXPLAIN DELETE FROM word WHERE xmin = '5'" | grep -c 'Foreign Scan')"
+
+prepared=$(on 1 "BEGIN; INSERT INTO word VALUES ('p') RETURNING xmin; PREPARE TRANSACTION 'p'")
+check 'the ID of a prepared transaction' "$prepared" "$(on 2 'SELECT transaction FROM pg_prepared_xacts')"
+on 2 "ROLLBACK PREPARED 'p'"
+
 # A snapshot ends the blocks that the nodes still hold.
 low=$(on 1 'SELECT pg_snapshot_xmin(pg_current_snapshot())')
 for n in 1 2 3; do on $n "UPDATE note SET n = n WHERE n = $n"; done
