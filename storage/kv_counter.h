@@ -23,6 +23,7 @@
 struct kv_counter_options {
     int64_t increment, min, max;
     bool cycle;
+    bool allows_gaps; /* The counter stays in memory while it is idle. It needs ROW_STAMP_LEVEL. */
 };
 
 struct kv_counter_state {

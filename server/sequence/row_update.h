@@ -19,6 +19,7 @@ struct row_update {
     /* The transaction to run in, or NULL to start a separate one with `options`. */
     struct kv_txn *within;
     struct kv_txn_options options;
+    bool allows_gaps;   /* As in struct kv_counter_options. */
     bool looks;         /* True if the row is only read, in which case it is not locked. */
     struct kv_txn *txn; /* The transaction in use, from row_update_begin until the update ends. */
     bool found;

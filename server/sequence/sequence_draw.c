@@ -111,6 +111,7 @@ int sequence_draw(struct task *task, struct row_update *row, const struct cat_se
     struct kv_counter_request request = request_for(row);
     struct kv_counter_answer answer = {.outcome = KV_COUNTER_NONE};
     request.options = sequence_options_of(definition);
+    request.options.allows_gaps = row->allows_gaps;
     request.wanted = wanted;
     bool has_counter = !row->within && !row->memory && OPTIMIZATION(sequence_counter);
     int rc = 0;

@@ -33,6 +33,7 @@ static int draw(struct task *task, struct row_update *row, uint64_t wanted,
 {
     struct cat_sequence definition = {
         .start = choose_start(row->node), .increment = 1, .min = 1, .max = INT64_MAX};
+    row->allows_gaps = true; /* The first write after a pause would otherwise need two commits. */
     if (sequence_draw(task, row, &definition, wanted, range, err))
         return err->code;
     return bug_if(!range->count, err) ? err->code : 0;

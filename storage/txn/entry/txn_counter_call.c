@@ -6,13 +6,16 @@
 
 enum { KEY_AT = TXN_COUNTER_REQUEST_BYTES_MAX - KV_COUNTER_KEY_BYTES_MAX, ANSWER_BYTES = 26 };
 
+enum { FLAG_CYCLE = 1, FLAG_GAPS = 2 };
+
 size_t txn_counter_request_encode(enum txn_counter_kind kind,
                                   const struct kv_counter_request *request,
                                   uint8_t out[TXN_COUNTER_REQUEST_BYTES_MAX])
 {
     assert(request->key_len <= KV_COUNTER_KEY_BYTES_MAX);
     out[0] = (uint8_t)kind;
-    out[1] = request->options.cycle;
+    out[1] =
+        (request->options.cycle ? FLAG_CYCLE : 0) | (request->options.allows_gaps ? FLAG_GAPS : 0);
     out[2] = request->row.is_called;
     store_le64(out + 3, (uint64_t)request->options.increment);
     store_le64(out + 11, (uint64_t)request->options.min);
@@ -28,7 +31,7 @@ bool txn_counter_request_decode(const uint8_t *bytes, size_t len, enum txn_count
                                 struct kv_counter_request *request)
 {
     if (len < KEY_AT || len > TXN_COUNTER_REQUEST_BYTES_MAX || bytes[0] < TXN_COUNTER_DRAW ||
-        bytes[0] > TXN_COUNTER_EXTEND || bytes[1] > 1 || bytes[2] > 1)
+        bytes[0] > TXN_COUNTER_EXTEND || bytes[1] > (FLAG_CYCLE | FLAG_GAPS) || bytes[2] > 1)
         return false;
     *kind = bytes[0];
     *request = (struct kv_counter_request){
@@ -37,7 +40,8 @@ bool txn_counter_request_decode(const uint8_t *bytes, size_t len, enum txn_count
         .options = {.increment = (int64_t)load_le64(bytes + 3),
                     .min = (int64_t)load_le64(bytes + 11),
                     .max = (int64_t)load_le64(bytes + 19),
-                    .cycle = bytes[1]},
+                    .cycle = bytes[1] & FLAG_CYCLE,
+                    .allows_gaps = bytes[1] & FLAG_GAPS},
         .wanted = load_le64(bytes + 27),
         .row = {.last = (int64_t)load_le64(bytes + 35), .is_called = bytes[2]}};
     memcpy(request->key, bytes + KEY_AT, request->key_len);

@@ -1,7 +1,7 @@
 /* txn_counter_call.h: the body of a TXN_OP_COUNTER request and of its answer (kv_counter.h).
  * Integers are little endian.
  *
- *     request   0  u8 kind      1  u8 cycle       2  u8 is_called   3  i64 increment
+ *     request   0  u8 kind      1  u8 flags       2  u8 is_called   3  i64 increment
  *              11  i64 min     19  i64 max       27  u64 wanted    35  i64 last
  *              43  u64 table   51  the key
  *     answer    0  u8 outcome   1  u8 is_called   2  i64 last      10  i64 first   18  u64 count

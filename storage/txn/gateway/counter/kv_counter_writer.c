@@ -32,7 +32,8 @@ static void list_due(struct txn_group *g, bool is_all_due, struct buf *due)
         struct counter *counter = map->entries[i].value;
         if (!counter || is_being_reserved(g, counter))
             continue;
-        bool is_idle = now - counter->used_at_ns >= idle_ns;
+        bool stays = counter_has_reserve(counter) && counter->values.options.allows_gaps;
+        bool is_idle = !stays && now - counter->used_at_ns >= idle_ns;
         if (counter_has_reserve(counter) && (is_idle || is_all_due))
             append_request(counter, due);
         else if (is_idle)
