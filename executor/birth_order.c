@@ -153,7 +153,7 @@ static int collect(struct op *op, uint32_t rows_max, struct batch **rows, struct
 int birth_order_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     const struct plan_birth_order *order = &op->plan->by_birth;
-    bool is_first = !op->has_read_ahead;
+    bool is_first = !op->has_read_ahead && !op->follows_settings;
     op->has_read_ahead = true;
     if (is_first && op->plan->work.width < WIDE_ROW_BYTES)
         rows_max = BATCH_ROWS;

@@ -53,6 +53,7 @@ static bool forbid_computing_ahead(struct op *op, uint32_t depth)
             reads_settings |= forbid_computing_ahead(op->child[i], depth + 1);
 
     op->pure &= !reads_settings;
+    op->follows_settings |= reads_settings;
     return reads_settings;
 }
 

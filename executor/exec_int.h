@@ -81,6 +81,7 @@ struct op {
     struct batch *pending;  /* overproduced: the rest of it */
     struct batch *read_ahead; /* The batch that follows it (birth_order.h), or NULL. */
     bool has_read_ahead;
+    bool follows_settings;  /* It must not read ahead, because the consumer may change a setting. */
     bool failed;            /* stop is raised at the next call */
     bool is_metered;        /* A page trial or a subquery's cache has set rows_left. */
     bool is_over_budget;    /* It was asked for rows when none were left. */
