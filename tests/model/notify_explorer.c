@@ -41,7 +41,7 @@ static uint8_t higher(uint8_t a, uint8_t b)
 
 static void start_txn(const struct state *s, int t, struct taker *taker)
 {
-    for (uint8_t clock = 1; clock <= 1 + AHEAD; clock += AHEAD) {
+    for (int clock = 1; clock <= 1 + AHEAD; clock += AHEAD) {
         struct state next = *s;
         next.txns[t].clock = clock;
         taker_step(taker, &next, "transaction %d starts at %d", t, clock);

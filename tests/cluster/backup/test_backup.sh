@@ -72,9 +72,10 @@ check "before the DDL or after it" t "$(q "SELECT c::text || n::text IN ('(1)(1,
 
 ends 0 'whole as of' backup create "$BAK" --pace 100
 q "DELETE FROM big WHERE id % 1000 IN (0, 1); UPDATE big SET pad = 'new' WHERE id = 77"
+q "SELECT FROM txid_current()" # The counter of IDs is the 42nd row.
 UNARCHIVED=$(moment)
 echo rubbish >"$BAK/partial"
-ends 0 ' 41 changed rows' backup create "$BAK" --pace 100
+ends 0 ' 42 changed rows' backup create "$BAK" --pace 100
 BIG_EARLY=$(big big)
 
 # Archive continuously while clients write.
@@ -156,13 +157,14 @@ ends 0 'left empty: cairn.public.spread' restore "$HERE/format-2" --allow-partia
 ends 0 '300 rows' restore "$HERE/format-2" --as-of '2026-12-27 04:18:05.384420+00' --table spread --as earlier
 check "format 2" '3|0|45150' "$(q "SELECT (SELECT sum(k) FROM small), (SELECT count(*) FROM spread), sum(k) FROM earlier")"
 
-# Revert the store to an older state while it is being archived.
+# Revert the store to an older state while it is being archived. The first backup writes back the
+# counter of IDs, which then stays as it is, so that only an inserted row is lost.
 new_cluster 1
 q "CREATE TABLE kept AS SELECT 1 AS a"
-stop_cluster
+ends 0 'whole as of' backup create "$DIR/first"
+pause_node 1
 cp -r "$DIR/nodes" "$DIR/older"
-start_node 1
-eventually q "TABLE kept"
+kill -CONT "$(node_pid 1)"
 q "INSERT INTO kept VALUES (2)"
 moment >/dev/null
 begin backup archive "$DIR/across" --every 0.2 --url "$(node_http 1)"

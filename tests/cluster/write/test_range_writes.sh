@@ -1,9 +1,10 @@
 #!/bin/sh
 # Writes to a table whose key ranges are in several groups give the same answers as in one group.
+# Scans are not sorted by birth, so that they show the order of the shards.
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
 export FIXED_LEADERS=1
-OPTIMIZATIONS=normal start_cluster "$1"
+OPTIMIZATIONS=birth_order_rows=0 start_cluster "$1"
 URL=$(node_url 1)
 sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, code int UNIQUE, v int)' \
     -c 'INSERT INTO t SELECT n, n, 0 FROM generate_series(1, 1600) n' -c 'ANALYZE t' || exit 1
