@@ -24,7 +24,7 @@ enum {
     RELATIONS_MAX = 12,
     /* A set behind a barrier must pay within this many runs. Its rows are expensive, and a LIMIT
      * may end the query long before the estimated number of outer rows. */
-    BARRIER_RUNS_MAX = 500,
+    BARRIER_RUNS_MAX = 200,
 };
 
 /* The cost in microseconds of inserting a row into the set or of probing the set for a row. */
